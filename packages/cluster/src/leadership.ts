@@ -291,7 +291,7 @@ export class Leadership {
   keepHint(hint: Hint, disks: number, others: readonly number[], token: number): void {
     const { node, outbox } = this.#context;
     const nodes = new Set<number>();
-    this.hints.keep(hint, disks > 1 ? others : [], (holder) => {
+    this.hints.keepOn(hint, disks > 1 ? others : [], (holder) => {
       if (nodes.add(holder).size < disks || !nodes.has(node)) return;
       this.hints.release(hint.id);
       outbox.notify({ type: 'committed', token });

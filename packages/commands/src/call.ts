@@ -135,6 +135,8 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
   replyBegin = 0;
   /** The number of the storage write batch that must be committed before the reply is sent; 0 for none. */
   waitBatch = 0;
+  /** Whether the reply must wait only until the open batch, which has the command's hint, is on the local disk. */
+  wroteHint = false;
   /** The value that the promise of `Command.begin` resolved to. */
   result: unknown;
   /** The last exception that a command threw and that was converted to an error reply. */
@@ -179,6 +181,7 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
     this.db = this.session.db;
     this.replyBegin = this.reply.end;
     this.waitBatch = 0;
+    this.wroteHint = false;
     this.inputSize = undefined;
   }
 

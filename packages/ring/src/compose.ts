@@ -403,6 +403,7 @@ function gossipOf(
     hasOlderMember: () => peers.protocols.anyKnownToLack(6),
     leadership: () => leaders.trusted,
     oldestUnanswered: () => router.oldestSent,
+    eraseForgottenHints: () => leaders.store.eraseForgottenHints(),
     hasUncheckedReplicas: () => leaders.store.dropped.check?.isPending() === true,
     others: () =>
       ring.others

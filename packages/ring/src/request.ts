@@ -339,6 +339,20 @@ export interface LocalCommandFastPathApi {
   cancel(): void;
 }
 
+/** Stores a blind write of one key as a hint, directly from its client's connection. */
+export interface DirectHintWriterApi {
+  /**
+   * Returns the keyspace in which the write must run, or `undefined` if it must be routed. After running it, call `end`
+   * in the same event-loop turn. `key` must not change until then. `own` is the keyspace of this node's records.
+   */
+  begin(key: EngineKey, level: Level, own: Keyspace): Keyspace | undefined;
+  /**
+   * Returns true if the write is in the open log batch, and can be acknowledged once that is durable. Otherwise the
+   * command has had no effect.
+   */
+  end(): boolean;
+}
+
 /** Whether a partition number, or the id of a hash range, stands for a whole unsharded database. */
 export { isUnsharded } from '@torc/cluster/ring/partition-number';
 
@@ -377,6 +391,7 @@ export interface RouterApi {
    */
   readonly colocatedAt?: number | undefined;
   readonly local: LocalCommandFastPathApi;
+  readonly directHints: DirectHintWriterApi;
   /** The numeric node id of the partition's last known leader. */
   leaderOf(partition: number): number | undefined;
 }

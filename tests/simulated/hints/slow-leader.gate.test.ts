@@ -36,7 +36,7 @@ it('a holder does not resend its whole window after each timeout', async (t) => 
 it('the copies of an outdated hint are merged once', async (t) => {
   const { world, holder, otherHolder, merge, partition } = await createBacklog(t);
   // The newest hint arrives first, so the others change nothing.
-  for (const hint of holder.of(partition).toReversed()) otherHolder.keep(hint, [], () => {});
+  for (const hint of holder.of(partition).toReversed()) otherHolder.keep(hint);
   await world.until(() => holder.isEmpty && otherHolder.isEmpty);
   assert.ok(merge.mock.callCount() <= 1.25 * COUNT, `${merge.mock.callCount()} merges`);
 });

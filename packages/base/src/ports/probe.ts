@@ -75,6 +75,8 @@ export const PLANTED_BUGS = [
   'leader-hints-taken-early',
   'leader-hints-let-go-early',
   'hint-dropped-at-first-error',
+  'hint-reply-before-sync',
+  'leader-keeps-no-own-hint',
   'leader-log-not-kept',
   'leader-tail-forgotten',
   'history-ends-at-bookmark',

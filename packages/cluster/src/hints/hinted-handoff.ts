@@ -4,11 +4,12 @@
  *
  * 1. The node that coordinates the write always stores the hint. Every other node that stores it notifies the
  *    coordinator once it is on disk.
- * 2. Only the leader merges hints into the records. The result is replicated like any other log entry.
- * 3. The leader confirms a hint once that write, or a newer one, is committed. The node that holds the hint keeps it
- *    until its own replica has reached that log position, so that local reads never miss the write.
- * 4. A hint carries the id of the client request that it came from. The leader either executes that request or merges
- *    the hint, never both.
+ * 2. A node holds a hint until the leader has confirmed it (`hint-merger.ts`), and its own replica has reached that log
+ *    position, so that local reads never miss the write.
+ * 3. A coordinator that leads the partition appends the write to its log at once. It still holds the hint until the
+ *    commit, because the next leader may undo the entry.
+ * 4. New hints are delivered in batches. One that follows a pause starts a batch interval, and those that arrive during
+ *    the interval wait for its end, unless they fill a batch or a command waits for them.
  * 5. Each node announces a lower bound on the timestamps of its hints, and rejects a peer's hint below that bound.
  * 6. A command may be both forwarded to a leader and stored as a hint. The client then gets the reply for the hint,
  *    even if the leader replies later.
@@ -19,17 +20,25 @@
  * 9. A timeout may also mean that the leader is slow, and still has the hints queued. So the holder then resends those
  *    that the leader has skipped, but only two others for each confirmation, as in TCP's slow start.
  */
+import { assert } from '@torc/base/assert';
 import { HYBRID_CLOCK_STAMPS_PER_MS } from '@torc/base/record/dot';
-import { byteRangeOfRecordChanges } from '../replication/changes.ts';
-import { requestsToReplicateWithEntry } from '../replication/leader/entry-requests.ts';
-import { requestIdText } from '../replication/request-log.ts';
-import type { ReplicationProtocolContext } from '../replication/protocol-context.ts';
-import type { Leader } from '../replication/leader/leader.ts';
-import { tombstonePurgeHorizonOf, logPositionOf } from '../replication/persisted-state.ts';
-import type { RequestId, Hint, HintMessage, HintCommitAck } from '../replication/messages.ts';
+import type { RecordChangesByteRange } from '../replication/changes.ts';
 import { estimateMessageItemBytes } from '../replication/codec/message-size.ts';
+import type { LeaderState } from '../replication/leader/leader-state.ts';
+import type { Leader } from '../replication/leader/leader.ts';
+import type { RequestId, Hint, HintMessage } from '../replication/messages.ts';
+import { logPositionOf } from '../replication/persisted-state.ts';
 import { comparePositions, ZERO_POSITION, type LogPosition } from '../replication/position.ts';
-import { MergeQueue } from './merge-queue.ts';
+import type { ReplicationProtocolContext } from '../replication/protocol-context.ts';
+import { RequestIdMap } from '../replication/request-id-map.ts';
+import { HintMerger } from './hint-merger.ts';
+import { type HeldHint, HintQueue } from './hint-queue.ts';
+
+/** The longest time for which a new hint waits for others. Each delivery costs a sync on all replicas. */
+export const HINT_BATCH_INTERVAL_MS = 3;
+
+/** The estimated size of a message at which its fixed costs no longer matter. */
+const FULL_BATCH_BYTES = 64 * 1024;
 
 /**
  * Limits on the hints that have been sent and not yet confirmed. The partitions with hints share `count` and `bytes`,
@@ -42,73 +51,12 @@ const WINDOW = { count: 1024, minCount: 16, bytes: 8 * 1024 * 1024 };
  */
 const BACKLOG_MS = 1000;
 
-interface HeldHint {
-  hint: Hint;
-  /** Sequence number among this node's hints. */
-  readonly serial: number;
-  /**
-   * When this node accepted the hint, by the monotonic clock. For a hint loaded from disk at startup, this is estimated
-   * from the write's timestamp.
-   */
-  readonly sinceMs: number;
-  /** How often the hint was sent out of order after a timeout. */
-  probeCount: number;
-}
-
 /** Statistics on the hints held for one partition. */
 export interface PartitionHintStats {
   readonly partition: number;
   readonly count: number;
   readonly bytes: number;
   readonly oldestMs: number;
-}
-
-/** The hints of one partition. */
-class HintQueue {
-  /** The hints that are not committed yet, oldest first. */
-  readonly open: Set<HeldHint> = new Set();
-  /**
-   * Hints that the leader has committed, each with its log position. A hint is kept until the local replica reaches
-   * that position, so that local reads do not miss the write.
-   */
-  readonly taken: Map<HeldHint, LogPosition> = new Map();
-  /**
-   * The leader that hints are sent to. `undefined` if this node has no replica of the partition and therefore does not
-   * know its leader; hints then go to all replicas.
-   */
-  sentTo: number | undefined;
-  /**
-   * The sequence number of the newest hint in this queue that has been sent to the leader. Hints up to this number are
-   * not sent again until the resend timer expires or the leader changes.
-   */
-  sentSerial = 0;
-  /** The time at which unconfirmed hints are resent. */
-  resendAtMs: number = Number.POSITIVE_INFINITY;
-  /** The number of hints confirmed since the last timeout, or `Infinity` if none has occurred with this leader. */
-  confirmedCount: number = Number.POSITIVE_INFINITY;
-  /** The highest sequence number among them. The leader has skipped the open hints below it. */
-  confirmedSerial = 0;
-  /** Total size of the encoded writes in this queue's hints. */
-  bytes = 0;
-  /** A new iterator would skip all deleted entries again, which makes draining a long queue quadratic. */
-  readonly #cursor = this.open.values();
-  #oldest: HeldHint | undefined;
-
-  get oldest(): HeldHint | undefined {
-    if (this.open.size === 0) return undefined;
-    if (this.#oldest === undefined || !this.open.has(this.#oldest)) this.#oldest = this.#cursor.next().value;
-    return this.#oldest;
-  }
-
-  /** Selects the newest of the hints that were selected least often, other than the oldest. */
-  takeProbe(): Hint | undefined {
-    const { oldest } = this;
-    let probe: HeldHint | undefined;
-    for (const held of this.open)
-      if (held !== oldest && held.probeCount <= (probe?.probeCount ?? Infinity)) probe = held;
-    if (probe !== undefined) probe.probeCount += 1;
-    return probe?.hint;
-  }
 }
 
 /**
@@ -120,18 +68,14 @@ const LARGE_HINT_BYTES = 512 * 1024;
 const LARGE_HINT_BYTES_PER_MS = 16 * 1024;
 
 export class HintedHandoff {
-  /**
-   * The number of hints that this node has merged as leader, by sending node. The code that reads this map clears it.
-   */
-  readonly merged: Map<number, number> = new Map();
   readonly #context: ReplicationProtocolContext;
   readonly #leader: Leader;
-  readonly #held = new Map<string, HeldHint>();
+  readonly #merger: HintMerger;
+  readonly #held = new RequestIdMap<HeldHint>();
   readonly #queues = new Map<number, HintQueue>();
   /** The partitions that the next delivery pass must visit, because they may have hints to send or to delete. */
   readonly #due = new Set<number>();
-  readonly #unmerged = new MergeQueue();
-  readonly #onStored = new Map<string, (node: number) => void>();
+  readonly #onStored = new RequestIdMap<(node: number) => void>();
   /**
    * The hybrid logical clock's value at startup. This node rejects hinted writes from peers that have older timestamps.
    * Before it restarted, it may have promised never to deliver a write that old.
@@ -145,11 +89,21 @@ export class HintedHandoff {
   #announcedAtStamp: number;
   #serial = 0;
   #newestMs: number = Number.NEGATIVE_INFINITY;
+  /** The state of the batch interval (rule 4). It is `awaited` for its remainder once a command has needed a hint. */
+  #interval: 'none' | 'collecting' | 'awaited' = 'none';
+  /** The estimated size of the hints that were stored since the last delivery pass. */
+  #newBytes = 0;
+  /** Whether the log has hints of this node that the followers may not have been sent. */
+  #hasDeferredAppends = false;
 
   /** `hints` holds the hinted writes that were read from disk at startup. */
   constructor(context: ReplicationProtocolContext, leader: Leader, hints: readonly Hint[]) {
     this.#context = context;
     this.#leader = leader;
+    this.#merger = new HintMerger(context, leader, {
+      onAppended: (id, state) => this.#onAppended(id, state),
+      onCommitted: (id, at) => this.#onCommitted(id, at),
+    });
     this.#startStamp = context.stamp();
     this.#announcedAtStamp = this.#startStamp;
     // Sort by timestamp: the disk returns hints unordered, but each queue must start with its oldest hint.
@@ -162,26 +116,54 @@ export class HintedHandoff {
     return this.#serial;
   }
 
+  /** See `HintMerger.merged`. */
+  get merged(): Map<number, number> {
+    return this.#merger.merged;
+  }
+
+  /** Stores a hint on this node, in the open log batch. */
+  keep(hint: Hint): void {
+    this.#storeLocally(hint);
+  }
+
   /**
-   * Stores a hint locally and sends it to the nodes in `others`. `onStored` is called for each node that has written
-   * the hint to disk, until the caller unregisters it with `release`.
+   * Stores a hint on this node and on the nodes in `others`. `onStored` is called for each node that has the hint on
+   * disk, until the caller unregisters it with `release`.
    */
-  keep(hint: Hint, others: readonly number[], onStored: (node: number) => void): void {
+  keepOn(hint: Hint, others: readonly number[], onStored: (node: number) => void): void {
     const { node, outbox } = this.#context;
     this.#storeLocally(hint);
-    this.#onStored.set(requestIdText(hint.id), onStored);
+    this.#onStored.set(hint.id, onStored);
     outbox.hints(node).kept.push(hint.id);
     for (const other of others) outbox.hints(other).keep.push(hint);
   }
 
   release(id: RequestId): void {
-    this.#onStored.delete(requestIdText(id));
+    this.#onStored.delete(id);
+  }
+
+  /**
+   * Replicates the changes of a command that this node has just run as the leader, and stores `hint`, a copy of its
+   * write (rule 3). Returns the number of the append.
+   */
+  appendAndKeep(changes: RecordChangesByteRange, hint: Hint): number {
+    const { flaws, node } = this.#context;
+    const state = this.#leader.byPartition.get(hint.partition);
+    assert(state !== undefined && this.areInLog(hint.partition), 'rule 3: the write follows all earlier hints');
+    const mayDefer = this.#interval === 'collecting';
+    const number = mayDefer ? this.#leader.appendUnawaited(state, changes) : this.#leader.append(state, changes);
+    this.#hasDeferredAppends ||= mayDefer;
+    if (flaws.appendedHintsNotKept) return number;
+    this.#storeLocally(hint);
+    this.#onAppended(hint.id, state);
+    this.#merger.confirmAfter(state, number, node, hint.id);
+    return number;
   }
 
   /** Gives up the hints `removed` without delivering them, and stores `added` on this node. */
   replace(removed: readonly Hint[], added: readonly Hint[]): void {
     for (const hint of added) this.#storeLocally(hint);
-    for (const { id } of removed) this.#onCommitted({ id, at: ZERO_POSITION });
+    for (const { id } of removed) this.#onCommitted(id, ZERO_POSITION);
     for (const [partition, queue] of this.#queues) this.#dropDelivered(partition, queue);
   }
 
@@ -225,6 +207,29 @@ export class HintedHandoff {
     return oldest === undefined || oldest.serial > serial;
   }
 
+  /** Whether all hints for the partition are committed, or in the log that this node now leads. */
+  areInLog(partition: number): boolean {
+    const queue = this.#queues.get(partition);
+    return queue === undefined || queue.open.size === 0 || queue.isAppendedIn(this.#leader.byPartition.get(partition));
+  }
+
+  /**
+   * Whether a command for the partition's leader must wait for the hints up to `serial`. It need not wait for their
+   * commit if this node leads and has them in its log, because the command's own entry or result then commits later.
+   * A command that depends on hints ends their batching.
+   */
+  blocksCommand(partition: number, serial: number): boolean {
+    if (this.#queues.size === 0) return false;
+    const isBlocked = !this.areDelivered(partition, serial) && !this.areInLog(partition);
+    // Replies wait for whole log batches, so any command may depend on a deferred append.
+    if ((isBlocked || this.#hasDeferredAppends) && this.#interval === 'collecting') {
+      this.#interval = 'awaited';
+      this.#sendDeferredAppends();
+      this.#context.flushSoon();
+    }
+    return isBlocked;
+  }
+
   of(partition: number): Hint[] {
     const queue = this.#queues.get(partition);
     return queue === undefined ? [] : [...queue.taken.keys(), ...queue.open].map(({ hint }) => hint);
@@ -250,13 +255,13 @@ export class HintedHandoff {
     const { horizon, outbox } = this.#context;
     for (const hint of keep) {
       const isTooOld = hint.stamp < Math.max(horizon.own, this.#startStamp);
-      if (isTooOld && !this.#held.has(requestIdText(hint.id))) continue;
+      if (isTooOld && this.#held.get(hint.id) === undefined) continue;
       this.#storeLocally(hint);
       outbox.hints(from).kept.push(hint.id);
     }
-    for (const id of kept) this.#onStored.get(requestIdText(id))?.(from);
-    for (const hint of give) this.#mergeSoon(from, hint);
-    for (const each of taken) this.#onCommitted(each);
+    for (const id of kept) this.#onStored.get(id)?.(from);
+    for (const hint of give) this.#merger.add(from, hint);
+    for (const { id, at } of taken) this.#onCommitted(id, at);
   }
 
   /**
@@ -267,8 +272,9 @@ export class HintedHandoff {
     const taken = new Map([...this.#queues.values()].flatMap((queue) => [...queue.taken]));
     this.#queues.clear();
     this.#due.clear();
-    this.#unmerged.clear();
-    for (const held of this.#held.values()) {
+    this.#merger.discardQueued();
+    for (const held of [...this.#held.values()].sort((a, b) => a.serial - b.serial)) {
+      held.appendedIn = undefined;
       if (!this.#context.flaws.hintsNotRegrouped) held.hint = placed(held.hint);
       const [queue, at] = [this.#queueFor(held.hint), taken.get(held)];
       if (at === undefined) queue.open.add(held);
@@ -286,11 +292,25 @@ export class HintedHandoff {
    * client command is running, because it writes to the storage engine too.
    */
   deliver(): void {
-    if (this.#due.size > 0) this.#deliverDue();
-    if (this.#unmerged.isEmpty) return this.#unmerged.forgetOutcomes();
-    const mergeNext = (): void => this.#unmerged.mergeNext((from, hint) => this.#merge(from, hint));
-    while (!this.#unmerged.isEmpty) if (!this.#context.attemptMerge(mergeNext)) break;
-    this.#context.flushSoon();
+    const isCollecting = this.#interval === 'collecting' && this.#newBytes < FULL_BATCH_BYTES;
+    if (this.#due.size > 0 && !isCollecting) {
+      this.#deliverDue();
+      if (this.#newBytes > 0 && this.#interval === 'none' && this.#context.startHintBatchTimer())
+        this.#interval = 'collecting';
+      this.#newBytes = 0;
+    }
+    this.#merger.mergeQueued();
+  }
+
+  /** Call when the timer of `startHintBatchTimer` expires, and then end the turn as usual. */
+  endBatchInterval(): void {
+    this.#interval = 'none';
+    this.#sendDeferredAppends();
+  }
+
+  #sendDeferredAppends(): void {
+    if (this.#hasDeferredAppends) this.#leader.sendDeferred();
+    this.#hasDeferredAppends = false;
   }
 
   #deliverDue(): void {
@@ -340,17 +360,18 @@ export class HintedHandoff {
       // steady arrival of new hints would postpone the resend forever.
       if (held === queue.oldest) queue.resendAtMs = nowMs + options.leaseMs;
       queue.sentSerial = serial;
-      bytes += this.#send(queue, hint);
+      bytes += this.#send(queue, held);
     }
     const probe = hasTimedOut ? queue.takeProbe() : undefined;
     return probe === undefined ? bytes : bytes + this.#send(queue, probe);
   }
 
   /** Returns the number of bytes sent. */
-  #send(queue: HintQueue, hint: Hint): number {
+  #send(queue: HintQueue, { appendedIn, hint }: HeldHint): number {
     const { node, outbox } = this.#context;
     const { sentTo } = queue;
-    if (sentTo === node) this.#mergeSoon(node, hint);
+    if (appendedIn !== undefined && appendedIn === this.#leader.byPartition.get(hint.partition)) return 0;
+    if (sentTo === node) this.#merger.add(node, hint);
     else {
       const receivers = sentTo === undefined ? this.#context.replicasOf(hint.partition) : [sentTo];
       for (const receiver of receivers) outbox.hints(receiver).give.push(hint);
@@ -361,24 +382,26 @@ export class HintedHandoff {
 
   /** Discards the oldest undelivered hint. Used only by a deliberate bug, which tests the simulator's checkers. */
   #dropOldest({ oldest }: HintQueue): void {
-    if (oldest !== undefined) this.#onCommitted({ id: oldest.hint.id, at: ZERO_POSITION });
+    if (oldest !== undefined) this.#onCommitted(oldest.hint.id, ZERO_POSITION);
   }
 
-  #onCommitted({ id, at }: HintCommitAck): void {
-    const held = this.#held.get(requestIdText(id));
+  #onAppended(id: RequestId, state: LeaderState): void {
+    const held = this.#held.get(id);
+    if (held !== undefined) this.#queues.get(held.hint.partition)?.onAppended(held, state);
+  }
+
+  #onCommitted(id: RequestId, at: LogPosition): void {
+    const held = this.#held.get(id);
     const queue = held && this.#queues.get(held.hint.partition);
-    if (held === undefined || queue === undefined || !queue.open.has(held)) return;
+    if (held === undefined || queue === undefined) return;
     if (held === queue.oldest) queue.resendAtMs = this.#context.nowMs + this.#context.options.leaseMs;
-    queue.open.delete(held);
-    queue.taken.set(held, at);
-    queue.confirmedCount += 1;
-    queue.confirmedSerial = Math.max(queue.confirmedSerial, held.serial);
-    this.#due.add(held.hint.partition);
+    if (queue.onCommitted(held, at)) this.#due.add(held.hint.partition);
   }
 
   #storeLocally(hint: Hint): void {
     this.#newestMs = this.#context.nowMs;
-    if (!this.#held.has(requestIdText(hint.id))) this.#enqueue(hint, 0);
+    this.#newBytes += estimateMessageItemBytes(hint);
+    if (this.#held.get(hint.id) === undefined) this.#enqueue(hint, 0);
     // Write the hint to disk even if it is a duplicate, because the first copy may not have been synced yet. The node
     // that sent the hint is acknowledged once the current write batch is durable.
     this.#context.store.keepHint(hint);
@@ -390,8 +413,9 @@ export class HintedHandoff {
 
   #enqueue(hint: Hint, ageMs: number): void {
     this.#serial += 1;
-    const held = { hint, serial: this.#serial, sinceMs: this.#context.nowMs - ageMs, probeCount: 0 };
-    this.#held.set(requestIdText(hint.id), held);
+    const sinceMs = this.#context.nowMs - ageMs;
+    const held: HeldHint = { hint, serial: this.#serial, sinceMs, probeCount: 0, appendedIn: undefined };
+    this.#held.set(hint.id, held);
     this.#queueFor(hint).open.add(held);
   }
 
@@ -400,68 +424,24 @@ export class HintedHandoff {
    * count.
    */
   #queueFor({ changes, partition }: Hint): HintQueue {
-    const queue = this.#queues.get(partition) ?? new HintQueue();
-    this.#queues.set(partition, queue);
+    let queue = this.#queues.get(partition);
+    if (queue === undefined) this.#queues.set(partition, (queue = new HintQueue()));
     queue.bytes += changes.length;
     this.#due.add(partition);
     return queue;
   }
 
-  #mergeSoon(from: number, hint: Hint): void {
-    const isMerged = this.#unmerged.isEmpty && this.#context.attemptMerge(() => void this.#merge(from, hint));
-    if (!isMerged) this.#unmerged.add(from, hint);
-  }
-
-  /** Returns false if the hint needed no access to the records, as when it is a duplicate. */
-  #merge(from: number, hint: Hint): boolean {
-    const { store, replicas } = this.#context;
-    const { partition, id } = hint;
-    const role = replicas.get(partition)?.role;
-    if (role?.kind !== 'leader') return false;
-    const { state } = role;
-    if (!state.serves || state.isHolding || state.isSuperseded || state.isFrozen) return false;
-    // Do not merge a hint that is older than the tombstone garbage-collection threshold. Such a hint has already been
-    // delivered, and merging it again could resurrect a deleted key whose tombstone has been dropped.
-    const horizon = this.#context.flaws.horizonIgnored ? 0 : tombstonePurgeHorizonOf(state.replica.copy);
-    const isIn = hint.stamp < horizon || state.replica.requests.find(id, 0).was === 'done';
-    const isKnown = isIn || this.#unmerged.outcomeOf(hint) === state.term;
-    const changes = isKnown ? 'had' : store.merge(partition, hint.changes, this.#leader.nextNumber(), horizon);
-    if (changes === 'loading') {
-      this.#unmerged.setOutcome(hint, 'skipped');
-      return true;
-    }
-    if (changes === 'had' && !isKnown) this.#unmerged.setOutcome(hint, state.term);
-    if (!isIn) this.merged.set(from, (this.merged.get(from) ?? 0) + 1);
-    // Choose the log index that must be committed before the hint is acknowledged. Normally it is the index of the
-    // entry appended here. If the leader already had this write or a newer one, nothing is appended. The write that it
-    // had might still be uncommitted, so wait for the partition's last log entry instead.
-    const number =
-      changes === 'had'
-        ? state.touched
-        : this.#leader.append(
-            state,
-            byteRangeOfRecordChanges(changes),
-            requestsToReplicateWithEntry(state.partition, id),
-          );
-    const say = (): void => {
-      const taken: HintCommitAck = { id, at: { term: state.term, number } };
-      if (from === this.#context.node) this.#onCommitted(taken);
-      else this.#context.outbox.hints(from).taken.push(taken);
-    };
-    if (this.#context.flaws.hintsTakenEarly) say();
-    else this.#leader.wait(state, number, say);
-    return !isKnown;
-  }
-
   #dropDelivered(partition: number, queue: HintQueue): void {
     const { taken } = queue;
     const { store, flaws, replicas } = this.#context;
+    if (taken.size === 0) return;
     const copy = replicas.get(partition)?.copy;
+    const reached = copy && logPositionOf(copy);
     for (const [held, at] of taken) {
-      if (copy !== undefined && comparePositions(logPositionOf(copy), at) < 0 && !flaws.hintsLetGoEarly) return;
+      if (reached !== undefined && comparePositions(reached, at) < 0 && !flaws.hintsLetGoEarly) return;
       taken.delete(held);
       queue.bytes -= held.hint.changes.length;
-      this.#held.delete(requestIdText(held.hint.id));
+      this.#held.delete(held.hint.id);
       store.forgetHint(held.hint.id);
     }
   }

@@ -7,8 +7,8 @@ import { requestIdText } from '../replication/request-log.ts';
 import type { Term } from '../replication/term.ts';
 
 /**
- * Why a hint added no log entry: it could not be merged yet, or in this term the leader already had its write or a
- * newer one. Such hints are not in the request log, so each holder's copy would otherwise be merged again.
+ * A hint could not be merged yet, or was merged in this term. Most hints are not in the request log, so each holder's
+ * copy would otherwise be merged again.
  */
 type MergeOutcome = 'skipped' | Term;
 
@@ -57,7 +57,7 @@ export class MergeQueue {
   }
 
   outcomeOf({ id }: Hint): MergeOutcome | undefined {
-    return this.#outcomes.get(requestIdText(id));
+    return this.#outcomes.size === 0 ? undefined : this.#outcomes.get(requestIdText(id));
   }
 
   setOutcome({ id }: Hint, outcome: MergeOutcome): void {

@@ -222,7 +222,10 @@ export interface ReplicaStore {
   markPartition(partition: number, mark: PersistedPartitionState): void;
   markStream(mark: PersistedReplicationStreamState): void;
   keepHint(hint: Hint): void;
+  /** The hint may stay on disk for a moment, and then returns after a crash. */
   forgetHint(id: RequestId): void;
+  /** Whether the hint's request may also have been sent to a leader. */
+  mayHaveBeenForwarded(hint: Hint): boolean;
   /**
    * Merges a hinted write into the local replica, and returns the resulting changes. After the merge, reads of the key
    * must wait until log index `number` is committed. Returns `had` if the local record is already at least as new.

@@ -24,6 +24,7 @@ const BUGS = {
   hintsNotRegrouped: 'doubling-leaves-hints',
   hintsTakenEarly: 'leader-hints-taken-early',
   hintsLetGoEarly: 'leader-hints-let-go-early',
+  appendedHintsNotKept: 'leader-keeps-no-own-hint',
   hintsDroppedAtError: 'hint-dropped-at-first-error',
   horizonIgnored: 'hint-below-horizon-merged',
   horizonWithoutHints: 'leader-horizon-without-hints',

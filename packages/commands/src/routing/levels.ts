@@ -65,7 +65,11 @@ export function blockingReadLevelIn({ node, session }: Client, db: number): Leve
 /** `local_quorum` cannot become `quorum`, whose fallback may read fewer replicas. */
 function leaderLevelOf(level: Level): Level {
   if (level === 'local_quorum') return 'strict';
-  return level === 'one' || level === 1 || level === 'local_one' ? 'quorum' : level;
+  return isLevelOfOneNode(level) ? 'quorum' : level;
+}
+
+export function isLevelOfOneNode(level: Level): boolean {
+  return level === 'one' || level === 'local_one' || level === 1;
 }
 
 /**

@@ -140,6 +140,12 @@ export class RecordWriter {
     this.#version.lineageFloor = this.#identity.lineageFloor;
   }
 
+  /** Sets the actor of later writes. A leader switches to the actor of its hints for a write that is also a hint. */
+  setActor(actor: number): void {
+    this.#identity = { actor, lineageFloor: this.#identity.lineageFloor };
+    this.#version.actor = actor;
+  }
+
   /**
    * Reserves timestamps for the next `count` writes, by making sure that a high enough upper bound on timestamps is on
    * disk. Those writes then need no disk sync in between, so they go into one commit log batch. Throws a `Refusal` if

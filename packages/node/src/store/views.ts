@@ -2,7 +2,10 @@
 import { copyBytes, copyBetweenDataViews, dataViewOf } from '@torc/base/bytes';
 import { STRING, type ValueType } from '@torc/base/record/value-type';
 import type { SiblingWithoutDot } from '@torc/base/record/write';
+import { copyToSlab } from '@torc/base/slab';
 import { absenceIdOf } from './absence.ts';
+
+type Writable<T> = { -readonly [K in keyof T]: T[K] };
 
 const NO_BYTES = new Uint8Array(0);
 /**
@@ -132,14 +135,13 @@ export class ValueVersionToWrite {
    * write.
    */
   version(firstStamp: number): SiblingWithoutDot {
-    return {
-      value: this.bytes.slice(this.valueStart, this.valueEnd),
-      ...(this.tombstone ? { tombstone: true as const } : {}),
-      ...(this.expiresAtMs === 0 ? {} : { expiresAtMs: this.expiresAtMs }),
-      ...(this.id === undefined ? {} : { id: this.id }),
-      ...(this.type === STRING ? {} : { type: this.type }),
-      ...(firstStamp === 0 ? {} : { firstStamp }),
-    };
+    const version: Writable<SiblingWithoutDot> = { value: copyToSlab(this.bytes, this.valueStart, this.valueEnd) };
+    if (this.tombstone) version.tombstone = true;
+    if (this.expiresAtMs !== 0) version.expiresAtMs = this.expiresAtMs;
+    if (this.id !== undefined) version.id = this.id;
+    if (this.type !== STRING) version.type = this.type;
+    if (firstStamp !== 0) version.firstStamp = firstStamp;
+    return version;
   }
 
   /** Sets this write's operation id, an optional client-chosen id by which retries of the write are recognized. */

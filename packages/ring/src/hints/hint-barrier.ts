@@ -1,7 +1,8 @@
 /**
  * Decides which commands wait for this node's undelivered hints.
  *
- * 1. A command waits for the hints that its partition had when the command arrived.
+ * 1. A command waits for the hints that its partition had when the command arrived: until they are committed, or in the
+ *    log that this node leads. A command across slots may reach a later leader, and so always waits for the commit.
  * 2. A partition's hints become *stuck* when a reachable leader does not confirm the oldest, as when that hint's
  *    key is in doubt. A command then waits only if it may use a key that has a hint.
  */
@@ -87,7 +88,7 @@ export class HintBarrier {
     const { leaders } = this.#deps;
     const { afterHint, partition } = request;
     if (leaders.leadership === undefined) return leaders.hintCount > 0;
-    if (leaders.leadership.hints.areDelivered(partition, afterHint)) return false;
+    if (!leaders.leadership.hints.blocksCommand(partition, afterHint)) return false;
     return !this.isStuck(partition) || this.#mayUseHintedKey(request);
   }
 
@@ -134,7 +135,7 @@ export class HintBarrier {
     const { hinted } = this.#deps.leaders.store;
     const declared = this.#declaredKeysOf(request);
     if (declared === undefined) return true;
-    if (declared.areAll) return declared.keys.some((key) => hinted.recordOf(key) !== undefined);
+    if (declared.areAll) return declared.keys.some((key) => hinted.has(key));
     // A command that leaves its slot is returned, and is sent again with `blockedSlots`.
     return isUnsharded(request.partition) || declared.keys.some(({ position }) => hinted.hasSlot(slotOf(position)));
   }

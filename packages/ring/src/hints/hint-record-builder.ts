@@ -32,12 +32,9 @@ import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '@torc/node/node-parts';
 import { requireWithinSiblingLimits } from '@torc/node/store/sibling-limits';
 import type { ValueVersionToWrite } from '@torc/node/store/views';
-import { engineKeyToString } from '../replication/replica-store/hint-records.ts';
+import { keyBytesToString } from '../replication/replica-store/change-list.ts';
 
-type LocalParts = Pick<
-  NodeParts,
-  'advice' | 'buckets' | 'engine' | 'identity' | 'limits' | 'ports' | 'recordStore' | 'stamps'
->;
+type LocalParts = Pick<NodeParts, 'advice' | 'engine' | 'identity' | 'limits' | 'ports' | 'recordStore' | 'stamps'>;
 
 /**
  * Maximum size of the cache that maps a key to the timestamp of this node's last hinted write of it. The cache holds
@@ -71,7 +68,7 @@ export class HintRecordBuilder {
   }
 
   keepsSiblings({ bucket }: EngineKey): boolean {
-    return this.#node.buckets.some(({ db, conflict }) => db === bucket && conflict === 'siblings');
+    return this.#node.recordStore.keepsSiblings(bucket);
   }
 
   /**
@@ -95,7 +92,8 @@ export class HintRecordBuilder {
     stamps.prepare(seen);
     const dot = { actor: actorIdForHintedHandoffWrites(identity.actor), stamp: stamps.next(seen) };
     if (sentStamp > 0) return recordAfterWrite(undefined, next.version(sentStamp), dot, { lineageFloor: 0 });
-    const options = { lineageFloor: this.#floorOf(write, dot.stamp), ...(context === undefined ? {} : { context }) };
+    const lineageFloor = this.#floorOf(write, dot.stamp);
+    const options = context === undefined ? { lineageFloor } : { lineageFloor, context };
     const written = recordAfterWrite(base, next.version(0), dot, options);
     const record = this.#carriesHeads ? written : tombstoneLosingCollectionSiblings(written);
     requireWithinSiblingLimits(record, encodedRecordBytes(record), limits.siblings);
@@ -104,7 +102,7 @@ export class HintRecordBuilder {
     const newest = base.vector.findLast(({ actor }) => actor === dot.actor)?.upto ?? 0;
     return recordAfterWrite(undefined, next.version(0), dot, {
       context,
-      lineageFloor: Math.max(options.lineageFloor, newest),
+      lineageFloor: Math.max(lineageFloor, newest),
     });
   }
 
@@ -115,7 +113,7 @@ export class HintRecordBuilder {
    */
   #floorOf({ key, hasCompleteReplica }: HintedWrite, stamp: number): number {
     if (!this.keepsSiblings(key)) return 0;
-    const text = engineKeyToString(key);
+    const text = `${key.bucket} ${keyBytesToString(key.bytes, key.start, key.end)}`;
     const last = this.#lastStamps.get(text) ?? stamp;
     this.#lastStamps.delete(text);
     // If this node has a replica, extend version vector intervals by the same rule as for ordinary writes. This is safe

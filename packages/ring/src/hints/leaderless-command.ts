@@ -19,7 +19,6 @@ import { isQuorumMet, type LeaderlessQuorum } from '@torc/cluster/quorum/require
 import type { EngineKey } from '@torc/storage/key';
 import { OVER_BUDGET } from '@torc/node/eviction/budget';
 import type { NodeParts } from '@torc/node/node-parts';
-import { Keyspace } from '@torc/node/store/keyspace';
 import {
   type CommandResult,
   type CommandRunner,
@@ -30,10 +29,10 @@ import {
 } from '../request.ts';
 import { rejectedOutcome } from '../outcome.ts';
 import { MergedReplicaAndHintRecords, encodeChangeList } from './merged-replica-and-hint-records.ts';
-import type { HintedWrite, HintRecordBuilder } from './hint-record-builder.ts';
+import type { HintRecordBuilder } from './hint-record-builder.ts';
 import type { HintPolicy } from './hint-policy.ts';
 import type { LocalReplicaAndHintReader } from './local-replica-and-hint-reader.ts';
-import { LeaderlessRecordOverlay } from './leaderless-record-overlay.ts';
+import type { LeaderlessRecordOverlay, OverlayWrites } from './leaderless-record-overlay.ts';
 import type { ReplicaSelector } from './replica-selector.ts';
 
 /**
@@ -43,16 +42,15 @@ import type { ReplicaSelector } from './replica-selector.ts';
 const PEER_WAIT_MS = 500;
 
 export interface LeaderlessCommandHost {
-  readonly node: Pick<NodeParts, 'advice' | 'identity' | 'ports' | 'recordStore' | 'stamps'>;
+  readonly node: Pick<NodeParts, 'advice' | 'identity' | 'ports' | 'recordStore'>;
   readonly localReader: LocalReplicaAndHintReader;
   readonly selector: ReplicaSelector;
   readonly maker: HintRecordBuilder;
+  readonly overlay: LeaderlessRecordOverlay;
   readonly policy: Pick<HintPolicy, 'hintAgeMs'>;
   runner(): CommandRunner;
   /** Returns this node's store of hinted writes, or `undefined` if the node cannot store hints at the moment. */
   hints(): HintedHandoff | undefined;
-  /** Whether the budget of the key's database admits this write. */
-  hasRoomFor(write: Pick<HintedWrite, 'key' | 'next'>): boolean;
   isReachable(node: number): boolean;
   nextId(): RequestId;
   standInsOf(partition: number): readonly number[];
@@ -82,7 +80,7 @@ export interface LeaderlessRequest {
 export class LeaderlessCommand implements LeaderlessRequestProgress {
   readonly #host: LeaderlessCommandHost;
   readonly #request: LeaderlessRequest;
-  readonly #merged = new MergedReplicaAndHintRecords();
+  readonly #merged: MergedReplicaAndHintRecords;
   #step: 'reads' | 'gathers' | 'keeps' | 'over' = 'reads';
   /** The ids of the nodes that have completed the command's current step (reading records or storing hints). */
   #done: number[] = [];
@@ -91,16 +89,12 @@ export class LeaderlessCommand implements LeaderlessRequestProgress {
   /** The replicas that a read has not asked yet, nearest first, and the time at which it asks the next one. */
   #unasked: number[] = [];
   #askNextMs = 0;
-  /**
-   * A lower bound on the timestamps of the command's writes. Tombstones newer than this must not be purged while the
-   * command runs.
-   */
-  #stamp = 0;
   #stored: { readonly hints: HintedHandoff; readonly ids: RequestId[]; readonly result: CommandResult } | undefined;
 
   constructor(host: LeaderlessCommandHost, request: LeaderlessRequest) {
     this.#host = host;
     this.#request = request;
+    this.#merged = new MergedReplicaAndHintRecords(host.node.recordStore);
   }
 
   /** Whether the command's write may take effect, even if the client receives an error. */
@@ -228,37 +222,34 @@ export class LeaderlessCommand implements LeaderlessRequestProgress {
   }
 
   #run(hasCompleteReplica: boolean): void {
-    const { maker, node } = this.#host;
+    const { node, overlay } = this.#host;
     const { command, sentStamp } = this.#request;
-    let isOverBudget = false;
-    const overlay = new LeaderlessRecordOverlay(node, this.#merged, (write) => {
-      isOverBudget ||= !this.#host.hasRoomFor(write);
-      const record = maker.make({ ...write, hasCompleteReplica, sentStamp });
-      this.#stamp ||= sentStamp || node.stamps.last;
-      return record;
-    });
+    const keyspace = overlay.begin(this.#merged, hasCompleteReplica, sentStamp);
     const nowMs = node.ports.clock.monotonicMs();
-    const result = this.#host.runner().run(command.body, this.#request.partition(), nowMs, new Keyspace(overlay));
+    const result = this.#host.runner().run(command.body, this.#request.partition(), nowMs, keyspace);
+    const written = overlay.end();
+    const hasWritten = written.changes.length > 0;
     assert(typeof result === 'object' && 'reply' in result, 'a command on gathered records must not wait');
     // A write that was sent to a leader may already have run, so it cannot be rejected.
-    if (isOverBudget && sentStamp === 0) return this.#request.onEnd(rejectedOutcome('memory-full', OVER_BUDGET));
+    if (written.isOverBudget && sentStamp === 0)
+      return this.#request.onEnd(rejectedOutcome('memory-full', OVER_BUDGET));
     const hints = this.#host.hints();
     const { hintAgeMs } = this.#host.policy;
-    if (overlay.written.length > 0 && (hints?.waitedMs(this.#request.partition()) ?? 0) >= hintAgeMs) {
+    if (hasWritten && (hints?.waitedMs(this.#request.partition()) ?? 0) >= hintAgeMs) {
       const problem = `hints for the key's partition have waited longer than ${node.advice.hintAgeLimit} for a leader`;
       const text = `${problem}: bring back a majority of its replicas`;
       return this.#refuse(sentStamp > 0 ? text : `${text}; nothing was written`);
     }
-    if (overlay.written.length > 0 && hints !== undefined) return this.#storeHints(hints, overlay.written, result);
+    if (hasWritten && hints !== undefined) return this.#storeHints(hints, written, result);
     // Return an error if the command's writes cannot be stored as hints. Do the same if the command wrote nothing here
     // but was sent to a leader earlier. That leader may have executed it, so the local result (possibly an error) must
     // not be reported as final.
-    if (overlay.written.length > 0 || sentStamp > 0)
+    if (hasWritten || sentStamp > 0)
       return this.#refuse('this node cannot store the write as a hint (for later delivery to a leader) at the moment');
     this.#answer(result);
   }
 
-  #storeHints(hints: HintedHandoff, written: readonly Uint8Array[], result: CommandResult): void {
+  #storeHints(hints: HintedHandoff, { changes: written, stamp }: OverlayWrites, result: CommandResult): void {
     const { id } = this.#request;
     const ids = written.map((_, at) => (at === 0 ? id : this.#host.nextId()));
     const counts = new Map<number, number>();
@@ -272,9 +263,10 @@ export class LeaderlessCommand implements LeaderlessRequestProgress {
     this.#done = [];
     this.#await('keeps', this.#isEnough([this.#self]) ? [] : this.#reachable());
     for (const [at, changes] of written.entries()) {
-      const hint = { id: ids[at] as RequestId, partition: this.#request.partition(), stamp: this.#stamp, changes };
-      hints.keep(hint, this.#awaited, onKept);
+      const hint = { id: ids[at] as RequestId, partition: this.#request.partition(), stamp, changes };
+      hints.keepOn(hint, this.#awaited, onKept);
     }
+    if (this.#host.node.ports.probe.planted('hint-reply-before-sync')) this.#answer(result);
   }
 
   #isEnough(holders: readonly number[]): boolean {

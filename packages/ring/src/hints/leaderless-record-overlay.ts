@@ -1,33 +1,64 @@
 /**
  * An in-memory view of the records for a command that runs without the partition's leader. The records are gathered
  * from replicas and hinted writes, and the command's own writes are collected to be stored as new hints. This lets the
- * same command code run with or without a leader.
+ * same command code run with or without a leader. One overlay serves all commands, since each runs synchronously.
  */
 import type { VersionVector } from '@torc/base/record/version-vector';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '@torc/node/node-parts';
-import type { WriteBufferingRecordAccess } from '@torc/node/store/keyspace';
+import { Keyspace, type WriteBufferingRecordAccess } from '@torc/node/store/keyspace';
 import type { ValueVersionToWrite, KeyReadResultView } from '@torc/node/store/views';
-import { type MergedReplicaAndHintRecords, encodeChangeList } from './merged-replica-and-hint-records.ts';
-import type { HintedWrite } from './hint-record-builder.ts';
+import { MergedReplicaAndHintRecords, encodeChange } from './merged-replica-and-hint-records.ts';
+import type { HintedWrite, HintRecordBuilder } from './hint-record-builder.ts';
 
-type LocalParts = Pick<NodeParts, 'recordStore' | 'stamps'>;
+export interface LeaderlessRecordOverlayDeps {
+  readonly node: Pick<NodeParts, 'recordStore' | 'stamps'>;
+  readonly maker: HintRecordBuilder;
+  /** Whether the budget of the key's database admits this write. */
+  hasRoomFor(write: Pick<HintedWrite, 'key' | 'next'>): boolean;
+}
 
-type Make = (write: Pick<HintedWrite, 'key' | 'next' | 'context' | 'base'>) => TorcRecord;
+/** The writes of one command. */
+export interface OverlayWrites {
+  /** Each write, encoded as a separate list of changes. */
+  readonly changes: Uint8Array[];
+  /** A lower bound on their timestamps. */
+  stamp: number;
+  isOverBudget: boolean;
+}
 
 export class LeaderlessRecordOverlay implements WriteBufferingRecordAccess {
   readonly mayBeStale = true;
-  /** The command's writes, each encoded as a separate list of changes. */
-  readonly written: Uint8Array[] = [];
-  readonly #node: LocalParts;
-  readonly #merged: MergedReplicaAndHintRecords;
-  readonly #make: Make;
+  readonly #deps: LeaderlessRecordOverlayDeps;
+  readonly #node: LeaderlessRecordOverlayDeps['node'];
+  readonly #keyspace = new Keyspace(this);
+  readonly #noRecords: MergedReplicaAndHintRecords;
+  #merged: MergedReplicaAndHintRecords;
+  #written: OverlayWrites = noWrites();
+  #hasCompleteReplica = false;
+  #sentStamp = 0;
 
-  constructor(node: LocalParts, merged: MergedReplicaAndHintRecords, make: Make) {
-    this.#node = node;
+  constructor(deps: LeaderlessRecordOverlayDeps) {
+    this.#deps = deps;
+    this.#node = deps.node;
+    this.#noRecords = new MergedReplicaAndHintRecords(deps.node.recordStore);
+    this.#merged = this.#noRecords;
+  }
+
+  /** Returns the keyspace for a command. `HintedWrite` explains the last two arguments. */
+  begin(merged: MergedReplicaAndHintRecords, hasCompleteReplica: boolean, sentStamp: number): Keyspace {
     this.#merged = merged;
-    this.#make = make;
+    this.#hasCompleteReplica = hasCompleteReplica;
+    this.#sentStamp = sentStamp;
+    return this.#keyspace;
+  }
+
+  end(): OverlayWrites {
+    const written = this.#written;
+    this.#written = noWrites();
+    this.#merged = this.#noRecords;
+    return written;
   }
 
   get lastStamp(): number {
@@ -51,9 +82,21 @@ export class LeaderlessRecordOverlay implements WriteBufferingRecordAccess {
   }
 
   writeSeen(key: EngineKey, next: ValueVersionToWrite, context: VersionVector | undefined): void {
-    const record = this.#make({ key, next, context, base: this.record(key) });
+    const written = this.#written;
+    const sentStamp = this.#sentStamp;
+    const write = {
+      key,
+      next,
+      context,
+      base: this.record(key),
+      hasCompleteReplica: this.#hasCompleteReplica,
+      sentStamp,
+    };
+    written.isOverBudget ||= !this.#deps.hasRoomFor(write);
+    const record = this.#deps.maker.make(write);
+    written.stamp ||= sentStamp || this.lastStamp;
+    written.changes.push(encodeChange(key, record));
     this.#merged.add(key, record);
-    this.written.push(encodeChangeList([key], () => record));
   }
 
   requireSizes(keyBytes: number, valueBytes: number, storedBytes = 0): void {
@@ -61,15 +104,15 @@ export class LeaderlessRecordOverlay implements WriteBufferingRecordAccess {
   }
 
   /**
-   * Returns this overlay itself as the write set, because it already buffers its writes. The code that created the
-   * overlay takes the buffered writes from `written` and stores them.
+   * Returns this overlay itself as the write set, because it already buffers its writes. The caller of `end` stores
+   * them.
    */
   writeSet(): this {
     return this;
   }
 
   get size(): number {
-    return this.written.length;
+    return this.#written.changes.length;
   }
 
   /**
@@ -77,7 +120,7 @@ export class LeaderlessRecordOverlay implements WriteBufferingRecordAccess {
    * restored. This method is called only for a failed command, and nothing reads the records afterwards.
    */
   truncate(size: number): void {
-    this.written.length = size;
+    this.#written.changes.length = size;
   }
 
   apply(): void {}
@@ -85,4 +128,8 @@ export class LeaderlessRecordOverlay implements WriteBufferingRecordAccess {
   prepare(): void {
     this.#node.recordStore.prepare();
   }
+}
+
+function noWrites(): OverlayWrites {
+  return { changes: [], stamp: 0, isOverBudget: false };
 }

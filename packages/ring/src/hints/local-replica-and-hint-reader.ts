@@ -46,7 +46,7 @@ export class LocalReplicaAndHintReader {
     into: MergedReplicaAndHintRecords,
     onRead: (hasCompleteReplica: boolean) => void,
   ): void {
-    const hasCompleteReplica = this.#readCached(keys, into);
+    const hasCompleteReplica = this.readCached(keys, into);
     if (hasCompleteReplica === undefined) this.#loadAndRead(keys, into, onRead, MAX_LOADS);
     else onRead(hasCompleteReplica);
   }
@@ -58,7 +58,7 @@ export class LocalReplicaAndHintReader {
     loadsLeft: number,
   ): void {
     const { engine, ports, recordStore } = this.#deps.node;
-    const now = (): boolean | undefined => this.#readCached(keys, into);
+    const now = (): boolean | undefined => this.readCached(keys, into);
     const loaded = engine.load([...keys, ...keysOfPageRange(recordStore.pages.takeMissedRange())], new RecordView());
     const read = (): void => {
       const mayLoadAgain = loadsLeft > 1 && engine.formatVersion >= FORMAT_VERSION_OF_RELEASE_0_4;
@@ -73,7 +73,7 @@ export class LocalReplicaAndHintReader {
    * Synchronously adds the keys' local records and hinted writes to `into`. Returns whether a complete replica was
    * read, or `undefined` if a key must be loaded from disk first.
    */
-  #readCached(keys: readonly EngineKey[], into: MergedReplicaAndHintRecords): boolean | undefined {
+  readCached(keys: readonly EngineKey[], into: MergedReplicaAndHintRecords): boolean | undefined {
     const hinted = this.#deps.hinted();
     for (const key of keys) into.add(key, hinted.recordOf(key));
     if (!keys.every((key) => this.#deps.hasCompleteReplica(key))) return false;

@@ -43,7 +43,7 @@ import { LogPositionBookmarks } from './replica-store/bookmarks.ts';
 import { encodeKeyList, decodeDistinctKeys } from './replica-store/change-list.ts';
 import { DroppedPartitions } from './replica-store/dropped-partitions.ts';
 import { ReplicaMerger } from './replica-store/replica-merger.ts';
-import { HintRecords } from './replica-store/hint-records.ts';
+import { isRankedBySending, HintRecords } from './replica-store/hint-records.ts';
 import { EngineKeySet } from './replica-store/key-set.ts';
 import { BackgroundDiskReads } from './replica-store/background-disk-reads.ts';
 import { readChangedKeyHistoriesFromLog } from './replica-store/log-history.ts';
@@ -214,7 +214,9 @@ export class EngineReplicaStore implements ReplicaStore {
   tick(protocol: Pick<ReplicaMaintenance, 'lastChanges' | 'newestKeys'>, nowMs: number): void {
     this.#histories = undefined;
     this.merger.prune();
-    if (this.#parts.engine.isFull || this.#isAheadOfDisk()) return;
+    if (this.#isAheadOfDisk()) return;
+    this.#hints.tick(nowMs);
+    if (this.#parts.engine.isFull) return;
     if (this.#bookmarks.isDue(nowMs)) {
       if (!this.#bookmarks.hasLogGrown) this.witnesses.write(protocol.newestKeys);
       this.#bookmarks.write(this.#partitions(), protocol.lastChanges, nowMs);
@@ -273,6 +275,7 @@ export class EngineReplicaStore implements ReplicaStore {
    */
   noteStop({ quietSpans, newestKeys }: Pick<ReplicaMaintenance, 'quietSpans' | 'newestKeys'>): void {
     try {
+      this.eraseForgottenHints();
       this.#state.writeCommits();
       this.witnesses.write(newestKeys);
       for (const [partition, span] of quietSpans)
@@ -288,6 +291,7 @@ export class EngineReplicaStore implements ReplicaStore {
   rewriteState(): void {
     this.#state.rewrite();
     this.#archive.rewrite();
+    this.eraseForgottenHints();
     for (const hint of this.hints) this.keepHint(hint);
   }
 
@@ -397,6 +401,15 @@ export class EngineReplicaStore implements ReplicaStore {
     this.#hints.forget(name);
   }
 
+  /** Deletes the records of all forgotten hints in the open log batch. */
+  eraseForgottenHints(): void {
+    if (!this.#isAheadOfDisk()) this.#hints.eraseForgotten();
+  }
+
+  mayHaveBeenForwarded({ changes }: Hint): boolean {
+    return isRankedBySending(changes);
+  }
+
   hasPages(partition: number): boolean {
     const partitions = this.#partitions();
     const isUsed = (bucket: number): boolean =>
@@ -501,7 +514,7 @@ export class EngineReplicaStore implements ReplicaStore {
     const marks = new ReplicationState({ engine, records, partitions: this.#partitions, node: identity.actor }, found);
     return [
       marks,
-      new HintRecords(records, this.#partitions, found),
+      new HintRecords({ records, partitions: this.#partitions, keys: this.#parts.recordStore }, found),
       new UncommittedKeyArchive(engine, records, found),
     ];
   }

@@ -24,6 +24,7 @@ import {
 import type { ReplicationNoticeToLocalNode, OutgoingMessage } from '@torc/cluster/replication/outbox';
 import type { Hint } from '@torc/cluster/replication/messages';
 import type { Renumbering } from '@torc/cluster/replication/partition-split';
+import { HINT_BATCH_INTERVAL_MS } from '@torc/cluster/hints/hinted-handoff';
 import { Leadership } from '@torc/cluster/leadership';
 import { EMPTY_REPLICATION_OVERVIEW, type ReplicationOverview } from '@torc/cluster/replication/overview';
 import type { NodeParts } from '@torc/node/node-parts';
@@ -276,6 +277,7 @@ export class ReplicationHost {
   replaceHints(removed: readonly Hint[], added: readonly Hint[]): boolean {
     if (removed.length === 0) return true;
     this.#active()?.hints.replace(removed, added);
+    this.store.eraseForgottenHints();
     this.wake();
     return this.#active() !== undefined && this.store.commit();
   }
@@ -373,6 +375,7 @@ export class ReplicationHost {
       wake: (): void => this.#ticker.wake(),
       flushSoon: (): void => this.wake(),
       attemptMerge: (merge: () => void): boolean => this.peerWork.attempt('merges', merge),
+      startHintBatchTimer: (): boolean => this.#startHintBatchTimer(),
       mayFollow: this.#deps.mayFollow,
       onVoted: this.#deps.onVoted,
       onDropped: this.#deps.onDropped,
@@ -386,6 +389,14 @@ export class ReplicationHost {
       restartCount: this.#restarts,
     };
     return new Leadership(deps, this.store.hints);
+  }
+
+  #startHintBatchTimer(): true {
+    this.#deps.clock.setTimer(HINT_BATCH_INTERVAL_MS, () => {
+      this.#protocol.hints.endBatchInterval();
+      this.wake();
+    });
+    return true;
   }
 
   #restartLater(): void {

@@ -38,6 +38,7 @@ export interface TombstoneHorizonDeps {
     'backgroundWriter' | 'clock' | 'engine' | 'evictor' | 'ports' | 'recordStore' | 'stamps'
   >;
   readonly graceMs: number;
+  eraseForgottenHints(): void;
   /** Whether some member is known to run release 0.5. */
   hasOlderMember(): boolean;
   /**
@@ -158,6 +159,8 @@ export class TombstoneHorizon implements RingPurges {
 
   #secureStamps(): boolean {
     try {
+      // A forgotten hint must not return after a crash once the tombstones that cover it may be purged.
+      this.#deps.eraseForgottenHints();
       return this.#deps.node.stamps.secure();
     } catch (error) {
       // A `Refusal` means that the commit log no longer accepts writes, so the upper bound on this node's timestamps

@@ -8,7 +8,9 @@ import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { EngineKey } from '@torc/storage/key';
 import type { NodeParts } from '@torc/node/node-parts';
 import { MergedReplicaAndHintRecords, encodeChangeList } from '../hints/merged-replica-and-hint-records.ts';
-import { HintRecordBuilder } from '../hints/hint-record-builder.ts';
+import { DirectHintWriter } from './direct-hint-writer.ts';
+import { LeaderlessRecordOverlay } from '../hints/leaderless-record-overlay.ts';
+import { type HintedWrite, HintRecordBuilder } from '../hints/hint-record-builder.ts';
 import { LocalReplicaAndHintReader } from '../hints/local-replica-and-hint-reader.ts';
 import { LeaderlessCommand, type LeaderlessCommandHost } from '../hints/leaderless-command.ts';
 import { ReplicaSelector } from '../hints/replica-selector.ts';
@@ -24,15 +26,15 @@ import type { RequestCounts } from './request-counts.ts';
 
 export interface LeaderlessServiceDeps
   extends PickNodeDependencies<'ring' | 'recoveryStatus'>,
-    Pick<ReplicationHost, 'store' | 'wake'> {
+    Pick<ReplicationHost, 'appends' | 'store' | 'wake'> {
   readonly node: Pick<
     NodeParts,
     | 'advice'
-    | 'buckets'
     | 'engine'
     | 'evictor'
     | 'identity'
     | 'keyChanges'
+    | 'keyLocks'
     | 'limits'
     | 'ports'
     | 'recordStore'
@@ -42,7 +44,7 @@ export interface LeaderlessServiceDeps
   readonly withoutMajority: NoMajorityPolicy;
   readonly policy: HintPolicy;
   readonly counts: RequestCounts;
-  readonly routes: Pick<PartitionRoutingTable, 'isReachable'>;
+  readonly routes: Pick<PartitionRoutingTable, 'demandOf' | 'isReachable' | 'refusal'>;
   readonly forwarding: Pick<ForwardingQueues, 'send'>;
   runner(): CommandRunner;
   partitions(): Partitions;
@@ -70,12 +72,14 @@ const STAND_IN_FETCH = { ...FETCH, level: 'quorum' } as const;
 export class LeaderlessService {
   /** Commands that needed a leader but were served without one. */
   fallbackCount = 0;
+  readonly directWriter: DirectHintWriter;
   readonly #deps: LeaderlessServiceDeps;
   readonly #host: LeaderlessCommandHost;
 
   constructor(deps: LeaderlessServiceDeps) {
     this.#deps = deps;
     this.#host = this.#makeHost();
+    this.directWriter = new DirectHintWriter(deps, this.#host);
   }
 
   get selector(): ReplicaSelector {
@@ -84,7 +88,7 @@ export class LeaderlessService {
 
   /** Answers a peer that asks for this node's records and hints. */
   serveFetch(request: ForwardedRequest): void {
-    const merged = new MergedReplicaAndHintRecords(true);
+    const merged = new MergedReplicaAndHintRecords(this.#deps.node.recordStore, true);
     const keys = merged.addList(request.body);
     this.#host.localReader.read(keys, merged, (hasCompleteReplica) => {
       const showsHints = request.level === STAND_IN_FETCH.level && this.#host.hints() !== undefined;
@@ -133,6 +137,9 @@ export class LeaderlessService {
       const partition = deps.partitions().at(bucket, position);
       return partition !== undefined && trusted()?.hasCompleteReplica(partition) === true;
     };
+    const maker = new HintRecordBuilder(node, () => store.hinted.memoryBytes >= deps.policy.hintBytes);
+    const hasRoomFor = ({ key, next }: Pick<HintedWrite, 'key' | 'next'>): boolean =>
+      next.tombstone || node.evictor.hasRoomForHint(key, next.expiresAtMs !== 0, store.hinted);
     return {
       node,
       policy: deps.policy,
@@ -141,14 +148,13 @@ export class LeaderlessService {
       wake: () => deps.wake(),
       localReader: new LocalReplicaAndHintReader({ node, hasCompleteReplica, hinted: () => store.hinted }),
       selector: new ReplicaSelector(deps.ring, deps.counts.replicaReads),
-      maker: new HintRecordBuilder(node, () => store.hinted.memoryBytes >= deps.policy.hintBytes),
-      hasRoomFor: ({ key, next }) =>
-        next.tombstone || node.evictor.hasRoomForHint(key, next.expiresAtMs !== 0, store.hinted),
+      maker,
+      overlay: new LeaderlessRecordOverlay({ node, maker, hasRoomFor }),
       hints: () => (trusted()?.isPlaced === true && deps.ring.keepsHints ? trusted()?.hints : undefined),
       isReachable: (peer) => deps.routes.isReachable(peer),
       standInsOf: (partition) => deps.partitions().standInsOf(partition),
       fetch: (to, count, rangeId, body, isStandIn) =>
-        void deps.forwarding.send(to, { ...(isStandIn ? STAND_IN_FETCH : FETCH), count, rangeId, body }),
+        deps.forwarding.send(to, { ...(isStandIn ? STAND_IN_FETCH : FETCH), count, rangeId, body }),
     };
   }
 }

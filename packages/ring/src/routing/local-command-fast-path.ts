@@ -8,18 +8,21 @@
  * followers are responding, and no earlier command or hint is waiting for that partition.
  */
 import type { Level } from '@torc/base/consistency-level';
+import { slotOf } from '@torc/base/position';
 import type { Leadership } from '@torc/cluster/leadership';
 import type { Engine } from '@torc/storage/engine';
 import type { RunningCommand } from '@torc/node/store/running-command';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { LocalCommandFastPathApi } from '../request.ts';
 import type { ExpiredKeyDeleter } from './expired-key-deleter.ts';
+import type { PartitionRoutingTable } from './partition-routing-table.ts';
 import type { RequestCounts } from './request-counts.ts';
 
 export interface LocalCommandFastPathDeps {
   readonly engine: Engine;
   readonly running: RunningCommand;
-  readonly leaders: Pick<ReplicationHost, 'hasCompleteReplica' | 'partitions'>;
+  readonly leaders: Pick<ReplicationHost, 'hasCompleteReplica' | 'partitions' | 'store'>;
+  readonly routes: Pick<PartitionRoutingTable, 'demandOf'>;
   /** The commands that are waiting for a leader, by partition. */
   readonly held: ReadonlyMap<number, unknown>;
   readonly counts: RequestCounts;
@@ -69,15 +72,27 @@ export class LocalCommandFastPath implements LocalCommandFastPathApi {
     this.#partition = partition;
     this.#isStrict = level === 'strict';
     this.readsLocalReplica = false;
-    if (level !== 'quorum') {
+    if (level !== 'quorum' && !this.#isMetByMajority(level)) {
       if (writes ? !this.#isStrict : level !== 'one' && level !== 'local_one' && level !== 1) return false;
-      this.readsLocalReplica = !writes && leaders.hasCompleteReplica(partition) && !leadership.hints.has(partition);
+      this.readsLocalReplica =
+        !writes && leaders.hasCompleteReplica(partition) && !this.#mayMissHint(leadership, position);
       if (this.readsLocalReplica) return true;
     }
     if (!leadership.hasRecentQuorum(partition) || (held.size > 0 && held.has(partition))) return false;
-    if (!leadership.hints.areDelivered(partition, Number.POSITIVE_INFINITY)) return false;
+    if (leadership.hints.blocksCommand(partition, Number.POSITIVE_INFINITY)) return false;
     running.begin(0);
     return true;
+  }
+
+  /** With all replicas in one data centre, `local_quorum` asks for no more than `quorum` does at the leader. */
+  #isMetByMajority(level: Level): boolean {
+    const demand = level === 'local_quorum' ? this.#deps.routes.demandOf(this.#partition, level) : undefined;
+    return demand !== undefined && 'leaderless' in demand && demand.leaderless === undefined;
+  }
+
+  #mayMissHint(leadership: Leadership, position: number): boolean {
+    if (!this.#deps.leaders.store.hinted.hasSlot(slotOf(position))) return false;
+    return !leadership.canRun(this.#partition) || !leadership.hints.areInLog(this.#partition);
   }
 
   end(askedMs: number): boolean {

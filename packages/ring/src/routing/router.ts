@@ -19,6 +19,7 @@ import type { HintPolicy } from '../hints/hint-policy.ts';
 import type { ReplicationHost, ReplicationObserver } from '../replication/replication-host.ts';
 import {
   type CommandRunner,
+  type DirectHintWriterApi,
   type RoutedRequest,
   type NoMajorityPolicy,
   type RouterApi,
@@ -163,6 +164,10 @@ export class Router implements RouterApi, ReplicationObserver {
   /** Commands that needed a leader but were served without one. */
   get sloppyCommands(): number {
     return this.#leaderless.fallbackCount;
+  }
+
+  get directHints(): DirectHintWriterApi {
+    return this.#leaderless.directWriter;
   }
 
   get colocatedAt(): number | undefined {
@@ -515,6 +520,7 @@ export class Router implements RouterApi, ReplicationObserver {
       engine: node.engine,
       running: node.recordStore.running,
       leaders,
+      routes: this.routes,
       held: this.#coordinator.held,
       counts: this.counts,
       expiredDeletes: this.#executor.expiredDeletes,
@@ -535,6 +541,7 @@ export class Router implements RouterApi, ReplicationObserver {
       withoutMajority,
       policy,
       store: leaders.store,
+      appends: leaders.appends,
       counts: this.counts,
       routes: this.routes,
       forwarding: this.#forwarding,

@@ -278,6 +278,7 @@ test('stored hints survive a restart unless they were removed, and do not count 
   for (const hint of hints) world.store.keepHint(hint);
   await world.turn();
   world.store.forgetHint({ node: 1, boot: 1, count: 2 });
+  world.store.eraseForgottenHints();
   await world.turn();
   await world.restart();
   assert.deepEqual(

@@ -9,7 +9,8 @@ import type { Command, CommandStep } from '@torc/commands/command';
 import type { CommandWait, WaitingCall } from '@torc/commands/command-waits';
 import { dispatch } from '@torc/commands/dispatch';
 import { execute, requestBytesOf } from '@torc/commands/execute';
-import { readConsistencyLevelFor, readLevelIn, writeLevelIn } from '@torc/commands/routing/levels';
+import { beginHint, endHint } from '@torc/commands/routing/direct-hint';
+import { isLevelOfOneNode, readConsistencyLevelFor, readLevelIn, writeLevelIn } from '@torc/commands/routing/levels';
 import { HashRangeOfKeysFinder, mustRunOnPartitionLeaders } from '@torc/commands/routing/shared-hash-range';
 import type { RouterApi } from '@torc/ring/request';
 import type { EngineKey } from '@torc/storage/key';
@@ -164,8 +165,31 @@ export class Dispatcher {
       if (hasRun) this.#forward(command, sizeBytes);
       else local.cancel();
     } else if (!ring.isRouted(command)) return this.#runLocally(command);
-    else if (!(this.#server.pauses.isOn && this.#isPaused(command))) this.#forward(command, sizeBytes);
+    else if (this.#server.pauses.isOn && this.#isPaused(command)) return false;
+    else if (command.writes && !ring.followsPending && this.#beginsHint(command, sizeBytes))
+      return this.#runAsHint(command, sizeBytes);
+    else this.#forward(command, sizeBytes);
     return false;
+  }
+
+  #beginsHint(command: Command, sizeBytes: number): boolean {
+    const call = this.#call;
+    const level = writeLevelIn(call, call.db);
+    if (!isLevelOfOneNode(level) || this.#waiting?.step?.kind === 'forward') return false;
+    const isSmall = sizeBytes <= call.node.workMemory.largeBytes;
+    return isSmall && this.#ring.isSimple(command) && command.isHintable(call.args) && beginHint(call, command, level);
+  }
+
+  #runAsHint(command: Command, sizeBytes: number): boolean {
+    const call = this.#call;
+    call.node.broker.deferEvents();
+    const hasRun = this.#runLocally(command);
+    const isStored = endHint(call);
+    // A hint causes no keyspace events, whichever node stores it.
+    call.node.broker.endDeferral(false);
+    if (isStored) this.#hasQueued = false;
+    else if (hasRun) this.#forward(command, sizeBytes);
+    return isStored;
   }
 
   /** Postpones a large command while there is no memory to forward it, and returns whether it did. */

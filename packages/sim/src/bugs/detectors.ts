@@ -35,6 +35,7 @@ import {
 import { type RestoreScenarioName, runRestoreScenario } from '../workloads/restore-scenarios.ts';
 import { runReplicaRebuildWorkload } from '../workloads/replica-rebuild.ts';
 import { runStalledReplicaMovesWorkload } from '../workloads/stalled-replica-moves.ts';
+import { runHintPowerCut } from '../workloads/hint-power-cuts.ts';
 import { runHintedWriteOverListWorkload } from '../workloads/hinted-overwrite.ts';
 import { runMemberRemovalWorkload } from '../workloads/member-removal.ts';
 import { runPatchReplicationWorkload } from '../workloads/patch-replication.ts';
@@ -125,6 +126,12 @@ function cacheRun(policy: Parameters<typeof runCacheWorkload>[2]): BugDetector {
     run: (seed, planted) => runCacheWorkload(seed, planted, policy),
   };
 }
+
+const hintPowerCut: BugDetector = {
+  name: 'a power cut after a reply at one: no loss',
+  cost: 20,
+  run: (seed, planted) => runHintPowerCut({ level: 'one', coordinator: 'leader' }, seed, planted),
+};
 
 const hintedCollections: BugDetector = {
   name: 'hint run: strings replace collections',
@@ -387,6 +394,8 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
     run: (_, planted) => Promise.resolve(runLaggingFollowerHintScenario(planted)),
   },
   'hint-dropped-at-first-error': leaderRun,
+  'hint-reply-before-sync': hintPowerCut,
+  'leader-keeps-no-own-hint': hintPowerCut,
   'leader-log-not-kept': engineLeaderRun,
   'leader-tail-forgotten': engineLeaderRun,
   'history-ends-at-bookmark': crashedRing,

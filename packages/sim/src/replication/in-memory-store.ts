@@ -110,6 +110,10 @@ export class InMemoryStore implements SimReplicaStore {
     this.#apply((image) => image.hints.delete(nameText(name)));
   }
 
+  mayHaveBeenForwarded(): boolean {
+    return true;
+  }
+
   merge(partition: number, changes: EncodedRecordChanges, number: number): EncodedRecordChanges | 'had' {
     const [[key, version]] = Object.entries(decode(changes)) as [[string, TimestampedValue]];
     const here = this.versionOf(partition, key);

@@ -9,6 +9,7 @@
  * 3. Only log entries are delayed. An entry is always sent at once to the node that forwarded its command, because the
  *    client may read the write from that node.
  * 4. Nothing is delayed while commands are waiting for more replicas than a majority.
+ * 5. An append whose writes were all acknowledged as hints may be delayed for every follower.
  */
 import type { ReplicationProtocolContext } from '../protocol-context.ts';
 import type { ReplicaSetCommitState } from './commits.ts';
@@ -67,7 +68,7 @@ export class AppendBatcher {
       if (!mayDefer || isLarge || !stream.isAllCaughtUp || outbox.owesAck(stream.to)) stream.isUrgent = true;
     }
     if (!mayDefer) return;
-    for (const group of groups) if (group.touched === ownStream.number) chooseMajority(group, nowMs);
+    for (const group of groups) if (group.awaited === ownStream.number) chooseMajority(group, nowMs);
     for (const stream of pending) if (!stream.isUrgent && stream.deferredBytes === 0) this.#streams.add(stream);
   }
 

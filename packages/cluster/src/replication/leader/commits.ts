@@ -27,6 +27,8 @@ export class ReplicaSetCommitState {
   advancedMs = 0;
   /** The number of the last append message that changed any partition in this group. */
   touched = 0;
+  /** The last such append that a majority must get without delay. */
+  awaited = 0;
   activity: 'idle' | 'activated' | 'active' = 'idle';
 
   constructor(key: string, followers: readonly OutgoingStream[], majority: number) {

@@ -208,6 +208,7 @@ export class Leader {
     state.touched = number;
     state.writes += 1;
     group.touched = number;
+    group.awaited = number;
     this.#commits.activate(group, this.synced);
     backlog.addRange(number, words, start, end);
     if (backlog.isOver(options.backlogBytes)) replica.trim(options.backlogBytes);
@@ -220,6 +221,21 @@ export class Leader {
       stream.addEntry(partition, whole !== changes && stream.isSendingPieces(partition) ? whole : changes, requests);
     }
     return number;
+  }
+
+  /** Like `append`, for changes whose commit no client waits for. They may be deferred until `sendDeferred`. */
+  appendUnawaited(state: LeaderState, changes: RecordChangesByteRange): number {
+    const { group } = state;
+    const awaited = group?.awaited ?? 0;
+    const number = this.append(state, changes);
+    if (group !== undefined) group.awaited = awaited;
+    return number;
+  }
+
+  /** Sends all deferred appends at the end of this turn, including the one being assembled. */
+  sendDeferred(): void {
+    for (const group of this.#commits.active) group.awaited = group.touched;
+    this.#batcher.release();
   }
 
   /**

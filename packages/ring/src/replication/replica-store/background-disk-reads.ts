@@ -20,13 +20,13 @@ export class BackgroundDiskReads {
 
   /**
    * Runs `work` and returns its result. If `work` needs data from disk, this starts `load` in the background and
-   * returns `undefined`, and the caller must call again with the same `name`. Once the load has finished, `work` is
+   * returns `undefined`, and the caller must call again with the same name. Once the load has finished, `work` is
    * allowed to block on the disk, because nearly all of its data is in memory by then.
    */
-  answer<T>(name: string, work: (mayWait: boolean) => T, load: () => Promise<void>): T | undefined {
-    const hasArrived = this.#arrived.get(name);
+  answer<T>(nameOf: () => string, work: (mayWait: boolean) => T, load: () => Promise<void>): T | undefined {
+    const hasArrived = this.#arrived.size === 0 ? undefined : this.#arrived.get(nameOf());
     if (hasArrived === false) return undefined;
-    if (hasArrived === true) this.#clock.onTurnEnd(() => this.#release(name));
+    if (hasArrived === true) this.#releaseAfterTurn(nameOf());
     try {
       return work(hasArrived === true);
     } catch (error) {
@@ -35,13 +35,16 @@ export class BackgroundDiskReads {
       if (error instanceof DamageError || error instanceof DiskError) return undefined;
       if (error !== NEEDS_DISK_ERROR) throw error;
     }
+    const name = nameOf();
     this.#arrived.set(name, false);
     void runInBackground(this.#clock, this.#load(name, load));
     return undefined;
   }
 
-  #release(name: string): void {
-    if (this.#arrived.get(name) === true) this.#arrived.delete(name);
+  #releaseAfterTurn(name: string): void {
+    this.#clock.onTurnEnd(() => {
+      if (this.#arrived.get(name) === true) this.#arrived.delete(name);
+    });
   }
 
   async #load(name: string, load: () => Promise<void>): Promise<void> {

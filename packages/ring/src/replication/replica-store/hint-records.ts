@@ -1,47 +1,81 @@
 /**
- * Stores hints on disk. A hint is a write that was accepted while its partition had no available leader. Hints are also
- * indexed by key in memory, so that reads served without a leader can see them.
+ * Stores hints on disk, and indexes them by key in memory, so that reads served without a leader can see them.
+ *
+ * 1. A hint is one record in a numbered place. The place of a forgotten hint is overwritten by the next new hint, so
+ *    under load hints need no deletions, and the memtable holds only a few hundred of them.
+ * 2. A place that is not reused is erased within two `ERASE_INTERVAL_MS`. Until then, a crash brings its hint back. The
+ *    leader then finds that it has the write or a newer one, or that the hint is below the horizon.
  */
-import { slotOf } from '@torc/base/position';
-import { decodeRecord } from '@torc/base/record/codec';
+import { SLOT_COUNT, slotOf } from '@torc/base/position';
+import { decodeRecord, encodeRecord, FLAG_HAS_LAST_WRITE_WINS_STAMP } from '@torc/base/record/codec';
+import { recordSupersedes, winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
-import { requestIdText } from '@torc/cluster/replication/request-log';
 import type { RequestId, Hint } from '@torc/cluster/replication/messages';
+import { RequestIdMap } from '@torc/cluster/replication/request-id-map';
 import { ENTRY_HEADER_BYTES } from '@torc/storage/commit-log/entry';
 import { EngineKey } from '@torc/storage/key';
 import type { Partitions } from '../partitions.ts';
-import { ChangeListReader, keyBytesToString } from './change-list.ts';
+import { ChangeListReader } from './change-list.ts';
+import { EngineKeyMap, type KeyHasher } from './engine-key-map.ts';
 import { readHint, type StoredHint, writeHint } from './state-codec.ts';
 import type { LoadedStateRecord, ReplicationStateRecords } from './state-records.ts';
 
 /** The approximate memory that a hint takes in addition to its bytes. */
 const OVERHEAD_BYTES = 1024;
 
+const ERASE_INTERVAL_MS = 50;
+
+/**
+ * The merged record of a key's hints. A forgotten hint's write stays in it until the key's last hint is forgotten. That
+ * is safe because merging a write twice has no effect.
+ */
+interface HintedKey {
+  readonly key: EngineKey;
+  /** The encoded record starts at `start`, and ends with the array. */
+  bytes: Uint8Array;
+  start: number;
+  liveBytes: number;
+  hintCount: number;
+}
+
 interface IndexedHint {
   readonly hint: StoredHint;
   readonly place: EngineKey;
-  readonly key: EngineKey;
+  readonly ofKey: HintedKey;
+}
+
+export interface HintRecordsDeps {
+  readonly records: ReplicationStateRecords;
+  readonly partitions: () => Partitions;
+  readonly keys: KeyHasher;
 }
 
 export class HintRecords {
   readonly #records: ReplicationStateRecords;
   readonly #partitions: () => Partitions;
-  readonly #byId = new Map<string, IndexedHint>();
-  /**
-   * For each key, the number of its stored hints, and one record that merges all of them. When a hint is removed, its
-   * write stays in the merged record until the key's last hint is removed. That is safe because merging a write twice
-   * has no effect.
-   */
-  readonly #byKey = new Map<string, { readonly record: TorcRecord; readonly liveBytes: number; hints: number }>();
+  readonly #byId = new RequestIdMap<IndexedHint>();
+  readonly #byKey: EngineKeyMap<HintedKey>;
   readonly #liveBytesByDb = new Map<number, number>();
-  readonly #countBySlot = new Map<number, number>();
+  #countBySlot: Uint32Array | undefined;
   #memoryBytes = 0;
+  /** The places that still hold a forgotten hint. The last is reused first. */
+  readonly #forgotten: EngineKey[] = [];
+  /** The number of leading places in `#forgotten` that have been there since `#erasedMs`. */
+  #unusedCount = 0;
+  #erasedMs: number = Number.NEGATIVE_INFINITY;
 
-  constructor(records: ReplicationStateRecords, partitions: () => Partitions, found: readonly LoadedStateRecord[]) {
+  constructor({ records, partitions, keys }: HintRecordsDeps, found: readonly LoadedStateRecord[]) {
     this.#records = records;
     this.#partitions = partitions;
-    for (const { kind, key, value } of found) if (kind === 'hint') this.#add(readHint(value), key);
+    this.#byKey = new EngineKeyMap(keys);
+    for (const { kind, key, value } of found) {
+      if (kind !== 'hint') continue;
+      const hint = readHint(value);
+      // A peer can send a hint again that was forgotten, but not yet erased.
+      if (this.#byId.get(hint.id) === undefined) this.#add(hint, key);
+      else this.#forgotten.push(key);
+    }
   }
 
   get count(): number {
@@ -59,7 +93,7 @@ export class HintRecords {
 
   all(): Hint[] {
     const partitions = this.#partitions();
-    return [...this.#byId.values()].flatMap(({ hint, key }) => {
+    return [...this.#byId.values()].flatMap(({ hint, ofKey: { key } }) => {
       const partition = partitions.at(key.bucket, key.position);
       return partition === undefined ? [] : [{ ...hint, partition }];
     });
@@ -67,67 +101,102 @@ export class HintRecords {
 
   /** Returns each key that has hints, with their merged record. */
   records(): { readonly key: EngineKey; readonly record: TorcRecord }[] {
-    const keys = new Map(Array.from(this.#byId.values(), ({ key }) => [engineKeyToString(key), key]));
-    return Array.from(keys.values(), (key) => ({ key, record: this.recordOf(key) as TorcRecord }));
+    const keys = new Set(Array.from(this.#byId.values(), ({ ofKey }) => ofKey));
+    return Array.from(keys, ({ key, bytes, start }) => ({ key, record: decodeRecord(bytes, start) }));
+  }
+
+  has(key: EngineKey): boolean {
+    return this.hasSlot(slotOf(key.position)) && this.#byKey.get(key) !== undefined;
   }
 
   recordOf(key: EngineKey): TorcRecord | undefined {
-    return this.#byKey.get(engineKeyToString(key))?.record;
+    const ofKey = this.hasSlot(slotOf(key.position)) ? this.#byKey.get(key) : undefined;
+    return ofKey && decodeRecord(ofKey.bytes, ofKey.start);
   }
 
   /** Whether a key of this slot has a hint, in any database. */
   hasSlot(slot: number): boolean {
-    return this.#countBySlot.has(slot);
+    return (this.#countBySlot?.[slot] ?? 0) > 0;
   }
 
   /** Stores a hint. A duplicate is written again, so that it is durable once the current log batch is synced. */
   keep(hint: Hint): void {
-    const { place } = this.#byId.get(requestIdText(hint.id)) ?? this.#add(hint, this.#records.place('hint'));
+    const { place } = this.#byId.get(hint.id) ?? this.#add(hint, this.#forgotten.pop() ?? this.#records.place('hint'));
+    this.#unusedCount = Math.min(this.#unusedCount, this.#forgotten.length);
     this.#records.put(place, (writer) => writeHint(writer, hint));
   }
 
   forget(id: RequestId): void {
-    const kept = this.#byId.get(requestIdText(id));
+    const kept = this.#byId.get(id);
     if (kept === undefined) return;
-    this.#byId.delete(requestIdText(id));
-    this.#countInSlot(kept.key, -1);
-    this.#memoryBytes -= OVERHEAD_BYTES + kept.hint.changes.length;
-    const ofKey = this.#byKey.get(engineKeyToString(kept.key));
-    if (ofKey !== undefined && ofKey.hints > 1) ofKey.hints -= 1;
-    else {
-      this.#byKey.delete(engineKeyToString(kept.key));
-      this.#addLiveBytes(kept.key, -(ofKey?.liveBytes ?? 0));
-    }
-    this.#records.remove(kept.place, 'hint');
+    const { hint, ofKey, place } = kept;
+    this.#byId.delete(id);
+    this.#memoryBytes -= OVERHEAD_BYTES + hint.changes.length;
+    this.#forgotten.push(place);
+    ofKey.hintCount -= 1;
+    if (ofKey.hintCount > 0) return;
+    this.#byKey.delete(ofKey.key);
+    this.#countInSlot(ofKey.key, -1);
+    this.#setLiveBytes(ofKey, 0);
+  }
+
+  /** Erases the places that have not been reused for a whole interval. */
+  tick(nowMs: number): void {
+    if (this.#forgotten.length === 0 || nowMs - this.#erasedMs < ERASE_INTERVAL_MS) return;
+    this.#erasedMs = nowMs;
+    this.eraseForgotten(this.#unusedCount);
+  }
+
+  eraseForgotten(count: number = this.#forgotten.length): void {
+    const places = this.#forgotten.splice(0, count);
+    this.#unusedCount = this.#forgotten.length;
+    for (const place of places) this.#records.remove(place, 'hint');
   }
 
   #add(hint: StoredHint, place: EngineKey): IndexedHint {
     const { changes } = hint;
     const reader = new ChangeListReader(changes);
     reader.next();
-    const kept = { hint, place, key: new EngineKey().pointAtEncoded(changes, reader.keyStart, reader.keyEnd) };
-    const record = decodeRecord(changes, reader.keyEnd, reader.end);
-    const text = engineKeyToString(kept.key);
-    const before = this.#byKey.get(text) ?? { record, liveBytes: 0, hints: 0 };
-    const liveBytes = record.siblings[0]?.tombstone === true ? 0 : changes.length;
-    this.#addLiveBytes(kept.key, liveBytes - before.liveBytes);
-    this.#byKey.set(text, { record: mergeRecords(before.record, record), liveBytes, hints: before.hints + 1 });
-    this.#byId.set(requestIdText(hint.id), kept);
-    this.#countInSlot(kept.key, 1);
+    const { keyStart, keyEnd } = reader;
+    const key = new EngineKey().pointAtEncoded(changes, keyStart, keyEnd);
+    let ofKey = this.#byKey.get(key);
+    if (ofKey === undefined) {
+      ofKey = { key, bytes: changes, start: keyEnd, liveBytes: 0, hintCount: 0 };
+      this.#byKey.set(key, ofKey);
+      this.#countInSlot(key, 1);
+    } else mergeInto(ofKey, changes, keyEnd);
+    ofKey.hintCount += 1;
+    this.#setLiveBytes(ofKey, winningSiblingIsTombstone(changes, keyEnd) ? 0 : changes.length);
     this.#memoryBytes += OVERHEAD_BYTES + changes.length;
+    const kept = { hint, place, ofKey };
+    this.#byId.set(hint.id, kept);
     return kept;
   }
 
   #countInSlot({ position }: EngineKey, change: 1 | -1): void {
-    const slot = slotOf(position);
-    const count = (this.#countBySlot.get(slot) ?? 0) + change;
-    if (count === 0) this.#countBySlot.delete(slot);
-    else this.#countBySlot.set(slot, count);
+    const counts = (this.#countBySlot ??= new Uint32Array(SLOT_COUNT));
+    counts[slotOf(position)] = (counts[slotOf(position)] as number) + change;
   }
 
-  #addLiveBytes({ bucket }: EngineKey, bytes: number): void {
-    this.#liveBytesByDb.set(bucket, this.liveBytesOf(bucket) + bytes);
+  #setLiveBytes(ofKey: HintedKey, liveBytes: number): void {
+    const { bucket } = ofKey.key;
+    this.#liveBytesByDb.set(bucket, this.liveBytesOf(bucket) + liveBytes - ofKey.liveBytes);
+    ofKey.liveBytes = liveBytes;
   }
+}
+
+function mergeInto(ofKey: HintedKey, bytes: Uint8Array, start: number): void {
+  const supersedes = recordSupersedes(bytes, start, ofKey.bytes, ofKey.start);
+  ofKey.bytes = supersedes
+    ? bytes
+    : encodeRecord(mergeRecords(decodeRecord(ofKey.bytes, ofKey.start), decodeRecord(bytes, start))).slice();
+  ofKey.start = supersedes ? start : 0;
+}
+
+/** Whether a hint has a separate timestamp for its rank, as the hint of every forwarded write does. */
+export function isRankedBySending(changes: Uint8Array): boolean {
+  const reader = new ChangeListReader(changes);
+  return reader.next() && ((changes[reader.keyEnd + 1] ?? 0) & FLAG_HAS_LAST_WRITE_WINS_STAMP) !== 0;
 }
 
 /**
@@ -137,8 +206,4 @@ export class HintRecords {
 export function hintWithRecomputedPartition(hint: Hint, partitions: Partitions): Hint {
   const partition = partitions.ofKey(hint.changes, ENTRY_HEADER_BYTES) ?? hint.partition;
   return partition === hint.partition ? hint : { ...hint, partition };
-}
-
-export function engineKeyToString({ bucket, bytes, start, end }: EngineKey): string {
-  return `${bucket} ${keyBytesToString(bytes, start, end)}`;
 }

@@ -140,7 +140,7 @@ export class PartitionRecordAccess {
   valuesOf(partition: number, keys: readonly Uint8Array[]): EncodedRecordChanges | undefined {
     if (keys.length === 0) return encodeKeyList(keys);
     return this.#loads.answer(
-      `values of ${partition}`,
+      () => `values of ${partition}`,
       (mayWait) => (mayWait ? this.#engine.withLoaded(() => this.#valuesOf(keys)) : this.#valuesOf(keys)),
       () =>
         this.#engine.load(
@@ -180,7 +180,11 @@ export class PartitionRecordAccess {
     isOwn: (start: number) => boolean,
   ): RecordPageForKeyList | undefined {
     const load = (): Promise<void> => this.#readAhead(list, isOwn);
-    return this.#loads.answer(`keys of ${partition}`, (mayWait) => this.#pageOfKeys(list, isOwn, mayWait), load);
+    return this.#loads.answer(
+      () => `keys of ${partition}`,
+      (mayWait) => this.#pageOfKeys(list, isOwn, mayWait),
+      load,
+    );
   }
 
   /** Loads the records of about one page into the caches. The page is read later, because they may change meanwhile. */
@@ -249,14 +253,15 @@ export class PartitionRecordAccess {
       // been evicted and its tombstone purged, so the value would resurrect it (`eviction/eviction-horizons.ts`).
       const isEvicted = isLate && !vectorCoversDot(local?.vector ?? [], winner.dot);
       if (isEvicted) ports.probe.reached('eviction: late hint evicted');
-      this.mergeRecord(key, isEvicted ? { ...merged, siblings: merged.siblings.map(tombstoneOf) } : merged, node);
+      const record = isEvicted ? { ...merged, siblings: merged.siblings.map(tombstoneOf) } : merged;
+      this.#mergeEncoded(key, record === sent ? bytes.subarray(keyEnd, end) : encodeRecord(record), node);
       if (winner.tombstone !== true) evictor.noteWrite(key.bucket, key.bytes, key.start, key.end);
     };
     const tryMerge = (): boolean => recordStore.slotLocks.mergeHint(key, lastWriteWinsStamp(winner), merge);
     recordStore.running.begin(0);
     try {
       const merged = this.#loads.answer(
-        `hint for ${keyBytesToString(bytes, keyStart, keyEnd)}`,
+        () => `hint for ${keyBytesToString(bytes, keyStart, keyEnd)}`,
         (mayWait) => (mayWait ? this.#engine.withLoaded(tryMerge) : tryMerge()),
         () => this.#engine.load([key], new RecordView()),
       );
@@ -281,8 +286,11 @@ export class PartitionRecordAccess {
     return withoutFlushedVersions(record, this.#engine.flushMarks.stampOf(key));
   }
 
-  mergeRecord(key: EngineKey, record: TorcRecord, { recordStore, stamps }: MergeParts): void {
-    const bytes = encodeRecord(record);
+  mergeRecord(key: EngineKey, record: TorcRecord, node: MergeParts): void {
+    this.#mergeEncoded(key, encodeRecord(record), node);
+  }
+
+  #mergeEncoded(key: EngineKey, bytes: Uint8Array, { recordStore, stamps }: MergeParts): void {
     // The stamp of a later flush must exceed those of this record, even after a restart.
     stamps.cover(readHighestVersionVectorStamp(bytes, 0), MAX_CLOCK_SKEW_MS);
     const isNone = this.#engine.read(key, this.#view) && isAbsent(this.#view.bytes, this.#view.start);
@@ -302,7 +310,7 @@ export class PartitionRecordAccess {
     const left = from === undefined ? ranges : rangesFrom(ranges, from);
     const walk = new PartitionPageReader(this.#engine, left, isForMerge);
     return this.#loads.answer(
-      `page of ${partition}`,
+      () => `page of ${partition}`,
       (mayWait) => walk.read(mayWait),
       () => walk.load(),
     );
@@ -327,6 +335,7 @@ function rangesFrom(ranges: readonly KeyRange[], from: Uint8Array): KeyRange[] {
  * kept.
  */
 function withoutDeadSiblings(hint: TorcRecord, local: TorcRecord | undefined, horizon: number): TorcRecord {
+  if (hint.siblings.length === 1) return hint;
   const min = Math.min(horizon, Math.max(...hint.siblings.map(({ dot }) => dot.stamp)));
   const siblings = hint.siblings.filter(
     ({ dot }) => dot.stamp >= min || local?.siblings.some((kept) => sameDot(kept.dot, dot)) === true,

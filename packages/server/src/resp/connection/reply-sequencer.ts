@@ -26,7 +26,8 @@ export class ReplySequencer implements DeferredFlushConnection {
     const { reply, session } = call;
     host.info.totalCommands += 1;
     if (session.replies !== 'on') session.suppressReply(call.replyBegin);
-    if (ring.any) ring.line(call.replyBegin, call.waitBatch, isRead);
+    if (call.wroteHint) ring.lineHinted(call.replyBegin);
+    else if (ring.any) ring.line(call.replyBegin, call.waitBatch, isRead);
     const replies = reply.end > call.replyBegin ? 1 : 0;
     if (!output.held.sharesLastWait(call.waitBatch, replies, isRead)) output.hold(call.waitBatch, replies, isRead);
     if (session.outbox.size > 0) output.holdMessages();

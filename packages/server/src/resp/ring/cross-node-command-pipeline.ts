@@ -38,6 +38,10 @@ import { movedReply } from './redirect.ts';
 /** Maximum size of the arguments of a command that counts as small. */
 const SMALL_BYTES: number = 64 * 1024;
 
+/** The hint may have been sent to the leader before the disk refused it. */
+const HINT_NOT_STORED =
+  'UNKNOWN this node could not write the hint to its disk; the write may have been applied, or may still be applied';
+
 export interface CrossNodePipelineListener {
   /**
    * Notifies the connection that a reply has arrived from another node. Called only if that reply is the next one to be
@@ -116,6 +120,8 @@ export class CrossNodeCommandPipeline {
   #previous: RoutedRequest | undefined = undefined;
   /** The pending command for which the current command waits. */
   #awaited: ReplySlot | undefined = undefined;
+  /** The newest log batch whose sync a reply has waited for. */
+  #hintBatch = 0;
   readonly redirect: ClientRedirectReplyCallback = (command) => movedReply(this.#call, command, this.departure);
 
   constructor(call: ServerCommandCall, listener: CrossNodePipelineListener, host: PipelineHost) {
@@ -335,6 +341,30 @@ export class CrossNodeCommandPipeline {
     const queued = outbox.size === 0 ? bytes : withPubSubMessages(bytes, outbox, outbox.take());
     this.#replies.add(queued, batch, isRead, bytes.length === 0 ? 0 : replies);
     reply.end = began;
+  }
+
+  /**
+   * Like `line`, for the reply to a write that is a hint in the open log batch. It waits in the queue for the local
+   * sync, because replies in the connection's buffer wait for a majority.
+   */
+  lineHinted(began: number): void {
+    const { node, reply, server } = this.#call;
+    const batch = node.engine.openBatch;
+    this.#replies.addHinted(reply.copyFrom(began), batch);
+    reply.end = began;
+    this.any = true;
+    if (batch === this.#hintBatch) return;
+    this.#hintBatch = batch;
+    this.#host.underWay(1);
+    const settle = (isDurable: boolean): void => {
+      this.#replies.settleHinted(batch, isDurable ? undefined : renderError(HINT_NOT_STORED));
+      this.#host.underWay(-1);
+      this.#listener.answered();
+    };
+    void runInBackground(
+      server.clock,
+      node.engine.whenDurable(batch).then(settle, () => settle(false)),
+    );
   }
 
   /**

@@ -59,6 +59,8 @@ export class ReplySlot {
   replies = 1;
   /** The write batch that must be durable before the reply is sent, if the command ran locally. */
   batch = 0;
+  /** The log batch of the command's hint until that is durable, and otherwise 0. */
+  hintBatch = 0;
 }
 
 export class ReplyQueue {
@@ -95,7 +97,8 @@ export class ReplyQueue {
 
   /** Whether `drain` has something to write. */
   get isNextReady(): boolean {
-    return this.next?.reply !== undefined;
+    const { next } = this;
+    return next?.reply !== undefined && next.hintBatch === 0;
   }
 
   get isFull(): boolean {
@@ -158,6 +161,28 @@ export class ReplyQueue {
     slot.replies = replies;
     this.#fill(slot, reply);
     this.#slots.push(slot);
+  }
+
+  /** Queues the reply to a write that was stored as a hint in this log batch. */
+  addHinted(reply: ByteRange, batch: number): void {
+    const slot = new ReplySlot();
+    slot.reply = reply;
+    slot.replies = reply.length === 0 ? 0 : 1;
+    slot.hintBatch = batch;
+    // The command puts no request in flight, so only the limit on all slots applies.
+    slot.isSmall = true;
+    slot.follows = true;
+    this.begin(slot);
+  }
+
+  /** Releases the replies for the hints of a log batch. If the batch was refused, `failure` replaces them. */
+  settleHinted(batch: number, failure: ReplyRenderer | undefined): void {
+    this.#hasFailed = failure !== undefined;
+    for (const slot of this.#slots) {
+      if (slot.hintBatch !== batch) continue;
+      slot.hintBatch = 0;
+      if (failure !== undefined && slot.replies > 0) this.#fill(slot, failure);
+    }
   }
 
   /** Replaces the queued replies that depend on write batches newer than `batch` with the result of `replyOf`. */
