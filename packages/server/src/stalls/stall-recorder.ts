@@ -137,7 +137,8 @@ export class StallRecorder implements TaskTimer {
     this.#diskMs += (taskMs[TASK.sync] as number) + (taskMs[TASK.read] as number) + (taskMs[TASK.write] as number);
     if (durationMs > STALL_THRESHOLD_MS) this.#recordStall(durationMs);
     else if (this.#busyMs >= BASELINE_BUSY_MS) this.#renewBaseline();
-    taskMs.fill(0);
+    // `fill` is a call into V8's runtime, which costs more than the rest of a short turn's measurement.
+    for (let index = 0; index < taskMs.length; index += 1) taskMs[index] = 0;
     this.#turnBeganMs = this.#taskSinceMs;
     this.#hasTurnEnded = false;
     this.#gcMs = 0;
