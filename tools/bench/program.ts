@@ -3,6 +3,8 @@ import type { Command } from 'commander';
 import { createProgram } from '../cli/command-line.ts';
 import { benchBulk } from './bulk/bulk.ts';
 import { BULK_COMMAND } from './bulk/options.ts';
+import { benchBurst } from './burst/burst.ts';
+import { BURST_COMMAND } from './burst/options.ts';
 import { benchCache } from './cache/cache.ts';
 import { CACHE_COMMAND } from './cache/options.ts';
 import { benchCollections } from './collections/collections.ts';
@@ -57,6 +59,7 @@ export function benchProgram(): Command {
     LIBRARY_COMMAND.create(benchLibrary),
     CROSS_SLOT_COMMAND.create(benchCrossSlot),
     BULK_COMMAND.create(benchBulk),
+    BURST_COMMAND.create(benchBurst),
     CACHE_COMMAND.create(benchCache),
     IMPORT_COMMAND.create(benchImport),
     PROFILE_COMMAND.create(benchProfile),

@@ -44,6 +44,8 @@ export class Transaction<Command> {
   hasFailed = false;
   /** A read after WATCH was served without the leader, so EXEC runs nothing. */
   hasStaleRead = false;
+  /** The first watched key that EXEC has found changed. */
+  changedKey: EngineKey | undefined;
   /**
    * The database chosen by the last queued SELECT, if any. Later queued commands have their ACL permissions checked
    * against it.

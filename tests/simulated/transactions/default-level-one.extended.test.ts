@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Store } from '@torc/client/api/store';
 import { connectOnPlatform } from '@torc/client/connect';
-import type { ClientPlatform } from '@torc/client/connection/platform';
+import { simPlatform } from '@torc/testkit/clients/sim-platform';
 import { SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
 
 /** Shorter than the time after which a command stops waiting for the leader. */
@@ -31,19 +31,7 @@ async function startLaggingReplica(options: SimRingOptions): Promise<LaggingRepl
 }
 
 function connectTo(ring: SimRing, id: string): Promise<Store> {
-  const { clock } = ring.world;
-  const platform: ClientPlatform = {
-    clock,
-    dial(_address, events) {
-      const socket = ring.openSocket(id, (bytes) => events.data(bytes));
-      socket.on('close', () => events.closed('closed'));
-      clock.setTimer(0, () => events.opened());
-      return { write: (bytes) => socket.receive(Buffer.from(bytes)), destroy: () => socket.destroy() };
-    },
-    freshBytes: (count) => Uint8Array.from({ length: count }, () => ring.random.below(256)),
-    fraction: () => 0.5,
-  };
-  return ring.world.settle(connectOnPlatform(platform, { nodes: [`${id}:7379`], discover: false }));
+  return ring.world.settle(connectOnPlatform(simPlatform(ring), { nodes: [`${id}:7379`], discover: false }));
 }
 
 for (const [layout, options] of Object.entries({ unsharded: {}, sharded: { unsharded: [] } })) {

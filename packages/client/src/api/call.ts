@@ -17,6 +17,12 @@ export interface CallOptions {
   readonly signal?: AbortSignal;
 }
 
+/** The options of one step of a call that has a `Deadline`. */
+export interface StepOptions extends CallOptions {
+  /** Consulted when `timeoutMs` has passed, because the deadline may have been renewed. */
+  readonly deadline?: { readonly endMs: number };
+}
+
 export const CALL_OPTIONS: KnownOptions<CallOptions> = { level: 'other', timeoutMs: 'other', signal: 'other' };
 
 export interface CallTimeoutClock {
@@ -27,7 +33,6 @@ export interface CallTimeoutClock {
 
 export class PendingCall {
   readonly level: Level | undefined;
-  readonly deadlineMs: number;
   readonly isWrite: boolean;
   /** The write's operation id, if it has one. It is included in an `UnknownOutcome` error. */
   id: string | undefined;
@@ -41,20 +46,23 @@ export class PendingCall {
   onEnd: (() => void) | undefined;
   readonly #clock: CallTimeoutClock;
   readonly #signal: AbortSignal | undefined;
+  readonly #sharedDeadline: StepOptions['deadline'];
+  #deadlineMs: number;
   #interruption: TorcError | undefined;
   #interruptListeners: (() => void)[] = [];
 
-  constructor(clock: CallTimeoutClock, options: CallOptions, timeoutMs: number, isWrite: boolean) {
+  constructor(clock: CallTimeoutClock, options: StepOptions, timeoutMs: number, isWrite: boolean) {
     const limitMs = checkTimeoutMs(options.timeoutMs ?? timeoutMs);
     this.level = options.level === undefined ? undefined : checkConsistencyLevel(options.level);
-    this.deadlineMs = clock.monotonicMs() + limitMs;
+    this.#deadlineMs = clock.monotonicMs() + limitMs;
+    this.#sharedDeadline = options.deadline;
     this.isWrite = isWrite;
     this.#clock = clock;
     this.#signal = options.signal;
   }
 
   get leftMs(): number {
-    return Math.max(0, this.deadlineMs - this.#clock.monotonicMs());
+    return Math.max(0, this.#deadlineMs - this.#clock.monotonicMs());
   }
 
   /** Whether the call has timed out or was aborted. */
@@ -98,7 +106,11 @@ export class PendingCall {
         reject(error);
       };
       const onAbort = (): void => fail(this.#end('aborted', 'the call was aborted', signal?.reason));
-      const timer = this.#clock.setTimer(this.leftMs, () => fail(this.#end('timed-out', 'the call timed out')));
+      const onTimeout = (): void => {
+        if (this.#renew()) timer = this.#clock.setTimer(this.leftMs, onTimeout);
+        else fail(this.#end('timed-out', 'the call timed out'));
+      };
+      let timer = this.#clock.setTimer(this.leftMs, onTimeout);
       signal?.addEventListener('abort', onAbort, { once: true });
       working.then((result) => {
         finish();
@@ -124,6 +136,13 @@ export class PendingCall {
         resolve();
       });
     });
+  }
+
+  #renew(): boolean {
+    const endMs = this.#sharedDeadline?.endMs ?? -Infinity;
+    if (endMs <= this.#deadlineMs) return false;
+    this.#deadlineMs = endMs;
+    return true;
   }
 
   #end(code: 'timed-out' | 'aborted', text: string, cause?: unknown): TorcError {

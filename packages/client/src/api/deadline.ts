@@ -1,5 +1,10 @@
-/** A time limit that several calls share. It starts when it is created, and lasts for the timeout in `options`. */
-import { type CallOptions, checkTimeoutMs, type PendingCall } from './call.ts';
+/**
+ * A time limit that several calls share. It starts when it is created, and lasts for the timeout in `options`.
+ *
+ * If `options` has none, the store's timeout applies, and starts anew whenever an update or transaction succeeds behind
+ * which this one waits. A burst on a busy key is thus slow, but only a queue that is stuck times out.
+ */
+import { type CallOptions, checkTimeoutMs, type PendingCall, type StepOptions } from './call.ts';
 import { TorcError } from './errors.ts';
 import type { StoreCalls } from './store-calls.ts';
 
@@ -10,7 +15,9 @@ const STUCK_FUNCTION =
 export class Deadline {
   readonly #calls: StoreCalls;
   readonly #options: CallOptions;
-  readonly #endMs: number;
+  #endMs: number;
+  /** See `CommitProgress`. No position is before 0. */
+  #position = 0;
 
   constructor(calls: StoreCalls, options: CallOptions) {
     this.#calls = calls;
@@ -18,11 +25,27 @@ export class Deadline {
     this.#endMs = calls.clock.monotonicMs() + checkTimeoutMs(options.timeoutMs ?? calls.timeoutMs);
   }
 
+  get endMs(): number {
+    if (typeof this.#options.timeoutMs === 'number') return this.#endMs;
+    const { progress, timeoutMs } = this.#calls;
+    return (this.#endMs = Math.max(this.#endMs, progress.lastSuccessMsBefore(this.#position) + timeoutMs));
+  }
+
+  /** Call before a wait behind the store's pending updates and commits. */
+  takePosition(): void {
+    this.#position = this.#calls.progress.nextPosition();
+  }
+
+  /** Renews the deadlines of the calls that have taken their position since. */
+  recordSuccess(): void {
+    this.#calls.progress.recordSuccess(this.#position);
+  }
+
   /** Returns the options for a call that must end by the deadline. Throws `timed-out` if that has passed. */
-  callOptions(): CallOptions {
-    const timeoutMs = this.#endMs - this.#calls.clock.monotonicMs();
+  callOptions(): StepOptions {
+    const timeoutMs = this.endMs - this.#calls.clock.monotonicMs();
     if (timeoutMs <= 0) throw new TorcError('timed-out', 'the call timed out: nothing was written');
-    return { ...this.#options, timeoutMs };
+    return { ...this.#options, timeoutMs, deadline: this };
   }
 
   /** Waits for `work`, which must not write, but not beyond the deadline or an abort. */

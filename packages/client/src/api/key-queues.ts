@@ -34,8 +34,13 @@ export class KeyQueues {
     return this.#queues.has(name);
   }
 
+  /** The number of calls that run or wait on a key. */
+  lengthOf(name: string): number {
+    return this.#queues.get(name)?.callCount ?? 0;
+  }
+
   join(names: readonly string[]): QueuePlace {
-    if (names.some((name) => (this.#queues.get(name)?.callCount ?? 0) >= MAX_CALLS_PER_KEY)) {
+    if (names.some((name) => this.lengthOf(name) >= MAX_CALLS_PER_KEY)) {
       throw new TorcError('busy', `${MAX_CALLS_PER_KEY} calls on one key are already waiting: nothing was written`);
     }
     const queues = names.map((name) => this.#joinOne(name));

@@ -3,7 +3,7 @@
  * with an unknown outcome is never sent twice.
  *
  * The call's deadline limits when an attempt may start. Each attempt has a whole timeout of its own, so the call ends
- * within twice its timeout. If an attempt had only the remaining time, a commit just before the deadline would end as
+ * within a timeout after it. If an attempt had only the remaining time, a commit just before the deadline would end as
  * `unknown`, and in an overloaded queue no call would have enough time left to succeed.
  */
 import type { CallOptions } from './call.ts';
@@ -22,19 +22,21 @@ type RunAttempt<T> = (deadline: Deadline) => Promise<{ readonly result: T } | un
 
 /** Create this when the call begins, because that starts its deadline. */
 export class Retries {
+  readonly deadline: Deadline;
   readonly #calls: StoreCalls;
   readonly #options: CallOptions;
-  readonly #deadline: Deadline;
 
   constructor(calls: StoreCalls, options: CallOptions) {
     this.#calls = calls;
     this.#options = options;
-    this.#deadline = new Deadline(calls, options);
+    this.deadline = new Deadline(calls, options);
   }
 
   /** Waits for this store's earlier updates of the keys, and then runs `attempt` until it returns a result. */
   untilCommitted<T>(names: readonly string[], attempt: RunAttempt<T>): Promise<T> {
-    return this.#calls.inTurn(names, this.#deadline.callOptions(), () => this.#repeat(attempt));
+    // No attempt starts after the deadline, even if the keys are free.
+    this.deadline.callOptions();
+    return this.#calls.inTurn(names, this.deadline, () => this.#repeat(attempt));
   }
 
   async #repeat<T>(attempt: RunAttempt<T>): Promise<T> {
@@ -49,7 +51,7 @@ export class Retries {
     // The pause is random, so that processes which have collided once do not collide again.
     const pauseMs = Math.random() * Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** (conflictCount - 1));
     try {
-      await this.#deadline.waitFor((call) => call.sleep(pauseMs));
+      await this.deadline.waitFor((call) => call.sleep(pauseMs));
     } catch (error) {
       if (!(error instanceof TorcError && error.code === 'timed-out')) throw error;
       const text = `the call timed out after ${conflictCount} conflicts with other writes: nothing was written`;

@@ -7,6 +7,8 @@
  */
 import { bytesToMapKey } from './bytes.ts';
 import { type CallOptions, type CallTimeoutClock, PendingCall } from './call.ts';
+import { CommitProgress } from './commit-progress.ts';
+import type { Deadline } from './deadline.ts';
 import type { StoreDriver } from './driver.ts';
 import { TorcError } from './errors.ts';
 import { KeyQueues, type QueuePlace } from './key-queues.ts';
@@ -23,6 +25,7 @@ export class StoreCalls {
   readonly timeoutMs: number;
   /** Updates and transactions wait here. Other calls must not, because the function of an update may make them. */
   readonly queues: KeyQueues = new KeyQueues();
+  readonly progress: CommitProgress;
   /** Each of these is called when the store closes. Its owner removes it when it no longer waits. */
   readonly closeListeners: Set<() => void> = new Set();
   /** The commands that are not ready for the driver yet, and later ones on their keys. Usually empty. */
@@ -36,6 +39,7 @@ export class StoreCalls {
     this.driver = driver;
     this.clock = clock;
     this.timeoutMs = timeoutMs;
+    this.progress = new CommitProgress(clock, timeoutMs);
   }
 
   get isClosed(): boolean {
@@ -120,8 +124,8 @@ export class StoreCalls {
     });
   }
 
-  /** Runs `work` after this store's earlier updates of the keys have ended. `options` apply only to the wait. */
-  async inTurn<T>(names: readonly string[], options: CallOptions, work: () => Promise<T>): Promise<T> {
+  /** Runs `work` after this store's earlier updates of the keys have ended. `deadline` limits only the wait. */
+  async inTurn<T>(names: readonly string[], deadline: Deadline, work: () => Promise<T>): Promise<T> {
     const failed = (error: unknown): never => {
       if (!(error instanceof TorcError && error.code === 'timed-out')) throw error;
       const text =
@@ -129,9 +133,16 @@ export class StoreCalls {
       throw new TorcError('timed-out', text);
     };
     const { turn, leave } = this.queues.join(names);
+    deadline.takePosition();
     try {
-      if (turn !== undefined) await this.run(options, true, () => turn).catch(failed);
-      return await work();
+      if (turn !== undefined) await deadline.waitFor(() => turn).catch(failed);
+      const result = await work();
+      deadline.recordSuccess();
+      return result;
+    } catch (error) {
+      // The application's function has declined the change, so the queue has moved too.
+      if (!(error instanceof TorcError)) deadline.recordSuccess();
+      throw error;
     } finally {
       leave();
     }

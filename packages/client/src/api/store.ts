@@ -8,6 +8,7 @@ import { type IncrementOptions, runTransaction, type Transaction } from './views
 import { bufferOf, bytesOf, bytesToMapKey, type Bytes, type NodeBuffer, isByteArray } from './bytes.ts';
 import { CALL_OPTIONS, type CallOptions, type CallTimeoutClock, type PendingCall } from './call.ts';
 import { Context } from './context.ts';
+import { Deadline } from './deadline.ts';
 import type { Applied, Reading, Resolution, StoreDriver, WriteParameters } from './driver.ts';
 import { TorcError } from './errors.ts';
 import { type WatchOptions, watchKey } from './key-wait.ts';
@@ -172,7 +173,8 @@ export class Store {
   /**
    * Runs `work`, commits all of its writes or none, and returns its result. If a value that it has read has changed
    * meanwhile, it runs again, so it must have no other side effects. If it throws, nothing is written. Conflicts are
-   * retried until the timeout, and the last attempt may take as long again. After `unknown`, it is not repeated.
+   * retried until the timeout, and the last attempt may take as long again. Unless `options` has a timeout, it starts
+   * anew whenever a transaction succeeds behind which this one waits. After `unknown`, it is not repeated.
    */
   transaction<T>(work: (tx: Transaction) => T | Promise<T>, options: CallOptions = {}): Promise<T> {
     warnOfIgnoredOptions('transaction', options, CALL_OPTIONS);
@@ -244,7 +246,7 @@ export class Store {
     warnOfIgnoredOptions('update', options, UPDATE_OPTIONS);
     const name = bytesToMapKey(bytesOf('key', key));
     const ownKey = ownBytes(key);
-    return this.#calls.inTurn([name], options, async () => {
+    return this.#calls.inTurn([name], new Deadline(this.#calls, options), async () => {
       const { values, context } = await this.#calls.run(options, false, (call) => this.#read(ownKey, call));
       const value = change(values);
       return this.#calls.run(options, true, (call) => this.#write(ownKey, value, { ...options, context }, call));

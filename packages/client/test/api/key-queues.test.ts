@@ -1,6 +1,7 @@
 /** Tests the order, the timeouts and the cleanup of the queues in which a store's updates wait. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { Deadline } from '../../src/api/deadline.ts';
 import type { StoreDriver } from '../../src/api/driver.ts';
 import { StoreCalls } from '../../src/api/store-calls.ts';
 import { FakePlatform } from '../support/fake-platform.ts';
@@ -18,7 +19,7 @@ async function eventsOf(
       await new Promise<void>((resolve) => platform.clock.setTimer(ms, resolve));
     };
     const failed = (error: unknown): number => events.push(`${at}:${(error as { code: string }).code}`);
-    return calls.inTurn(keys.split(''), { timeoutMs }, work).catch(failed);
+    return calls.inTurn(keys.split(''), new Deadline(calls, { timeoutMs }), work).catch(failed);
   });
   await platform.drive(Promise.all(running));
   assert.ok(!calls.queues.isBusy('a') && !calls.queues.isBusy('b'));

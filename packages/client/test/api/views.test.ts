@@ -42,14 +42,8 @@ it('an update or a transaction whose commit has an unknown outcome is not repeat
   }
 });
 
-it('the time that a call waits for its turn counts towards its deadline', async () => {
-  const [store, platform] = await connected({ EVAL: () => ':1\r\n' });
-  const slowly = (): Promise<number> => sleep(platform, 2000).then(() => 2);
-  const calls = [
-    ...[1, 2, 3, 4].map(() => store.json().update('k', slowly)),
-    store.transaction((tx) => tx.increment('k').then(slowly)),
-    store.update('k', () => '2'),
-  ];
+/** Returns the error code or `ok` of each call, with the second in which it ended. */
+function outcomesOf(platform: FakePlatform, calls: readonly Promise<unknown>[]): Promise<string[]> {
   const outcomes = calls.map(async (call) => {
     const code = await call.then(
       () => 'ok',
@@ -57,8 +51,33 @@ it('the time that a call waits for its turn counts towards its deadline', async 
     );
     return `${code}@${Math.round(platform.nowMs / 1000)}`;
   });
-  const expected = ['ok@2', 'ok@4', 'ok@6', 'timed-out@5', 'timed-out@5', 'timed-out@5'];
-  assert.deepEqual(await platform.drive(Promise.all(outcomes)), expected);
+  return platform.drive(Promise.all(outcomes));
+}
+
+it("the wait for a turn counts towards a call's own timeout, but not towards the store's while it moves", async () => {
+  for (const [options, expected] of [
+    [{ timeoutMs: 5000 }, ['ok@2', 'ok@4', 'ok@6', 'timed-out@5', 'timed-out@5']],
+    [{}, ['ok@2', 'ok@4', 'ok@6', 'ok@8', 'ok@10']],
+  ] as const) {
+    const [store, platform] = await connected({ EVAL: () => ':1\r\n' });
+    const slowly = (): Promise<number> => sleep(platform, 2000).then(() => 2);
+    const calls = [
+      ...[1, 2, 3, 4].map(() => store.json().update('k', slowly, options)),
+      store.transaction((tx) => tx.increment('k').then(slowly), options),
+    ];
+    assert.deepEqual(await outcomesOf(platform, calls), expected);
+  }
+});
+
+it('the calls in a stuck queue time out together, although later calls on other keys succeed', async () => {
+  const [store, platform] = await connected({ EVAL: () => ':1\r\n' });
+  const calls = [
+    store.json().update('k', () => sleep(platform, 20_000), { timeoutMs: 30_000 }),
+    store.json().update('k', () => 2),
+    store.update('k', () => '2'),
+    ...[3000, 6000].map((ms) => sleep(platform, ms).then(() => store.transaction((tx) => tx.increment('other')))),
+  ];
+  assert.deepEqual(await outcomesOf(platform, calls), ['ok@20', 'timed-out@5', 'timed-out@5', 'ok@3', 'ok@6']);
 });
 
 it('the first attempt of a transaction counts towards its deadline', async () => {

@@ -41,6 +41,7 @@ export class CrossSlotCall implements CrossSlotCommand {
   readonly db: number;
   readonly position: number;
   readonly keys: readonly EngineKey[];
+  readonly watchedKey: EngineKey | undefined;
   readonly hasScripts: boolean;
   isLong = false;
   readonly #call: Call;
@@ -66,6 +67,8 @@ export class CrossSlotCall implements CrossSlotCommand {
     this.keys = commandKeys(command, call);
     this.db = this.keys[0]?.bucket ?? this.#transaction?.queue[0]?.db ?? call.db;
     this.position = scriptContext?.position ?? this.keys[0]?.position ?? 0;
+    const watched = this.#transaction?.watched[0]?.key;
+    this.watchedKey = watched?.position === this.position ? watched : undefined;
     this.hasScripts = scriptContext !== undefined;
   }
 
@@ -73,7 +76,7 @@ export class CrossSlotCall implements CrossSlotCommand {
     return this.#longRun?.isBusy === true && this.#longRun.end === undefined;
   }
 
-  async run(records: AcquiredRecords): Promise<CrossSlotResult> {
+  async run(records: AcquiredRecords, isContended: boolean): Promise<CrossSlotResult> {
     const call = this.#call;
     const commands = this.#transaction?.queue.map(({ command }) => command) ?? [this.#command];
     call.origin.crossSlot = records;
@@ -83,7 +86,10 @@ export class CrossSlotCall implements CrossSlotCommand {
     let effects: CommandEffects | undefined;
     try {
       this.#requireSupported(commands);
-      for (const key of this.keys) records.request(key);
+      // Under contention, most commands with a condition on their first key fail it.
+      const isConditional = this.watchedKey !== undefined || this.hasScripts;
+      if (isContended && isConditional && !this.isLong) records.requestPrimaryFirst(this.keys);
+      else for (const key of this.keys) records.request(key);
       this.#restarts = 0;
       effects = await this.#waiting.wait(waitForRecords(records)).repeat(() => this.#resume(records));
     } catch (error) {
@@ -94,7 +100,8 @@ export class CrossSlotCall implements CrossSlotCommand {
       call.session.outbox.truncate(0);
       replyWithDiscarded(call, this.#command, isBlocked ? new CommandAborted(SCRIPT_BUSY_ERROR) : error);
     }
-    return { reply: this.#encodeResult(), effects, isInterrupted: this.#isInterrupted };
+    const hasLost = this.watchedKey !== undefined && this.#transaction?.changedKey === this.watchedKey;
+    return { reply: this.#encodeResult(), effects, isInterrupted: this.#isInterrupted, hasLost };
   }
 
   /** A key that only a trial has asked for must not fail the command. */

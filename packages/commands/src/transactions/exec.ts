@@ -82,7 +82,8 @@ const exec: CommandTableRow = {
     // and if the disk is full, the pending writes are rolled back, including any write to a watched key.
     if (transaction.queue.some(({ command }) => command.writes)) keyspace.prepare();
     node.withLoaded(() => {
-      if (transaction.watched.some((watched) => hasWatchedKeyChanged(call, watched))) reply.nullArray();
+      transaction.changedKey = transaction.watched.find((watched) => hasWatchedKeyChanged(call, watched))?.key;
+      if (transaction.changedKey !== undefined) reply.nullArray();
       else if (transaction.queue.some(({ command }) => command.coversDatabase === true)) {
         node.withFrozenClock(() => runAtomically(call, transaction));
       } else runAtomically(call, transaction);

@@ -23,6 +23,7 @@ const LISTENERS = [
   { name: 'swap', causes: ['write'] },
   { name: 'locks', causes: ['write', 'absence'] },
   { name: 'transactions', causes: ['write', 'expiry', 'absence'] },
+  { name: 'watch-turns', causes: ['write', 'expiry', 'absence'] },
   { name: 'waiters', causes: ['write'] },
 ] as const;
 

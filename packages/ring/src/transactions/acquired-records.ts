@@ -109,6 +109,7 @@ export class AcquiredRecords implements WriteSetSource {
   /** The keys that the command has written in any of its runs, by `qualifiedName`. */
   readonly #written = new Set<string>();
   readonly #missing = new Map<SlotId, Missing>();
+  readonly #postponed: EngineKey[] = [];
   readonly #missingPages = new Set<AcquiredPages>();
   readonly #readAhead = new CollectionReadAhead();
   /** The number of acquired and missing keys, including guesses. */
@@ -165,7 +166,20 @@ export class AcquiredRecords implements WriteSetSource {
     return false;
   }
 
+  /**
+   * Like `request`, but the keys outside the primary slot are acquired only by the second `fetch`. A command that ends
+   * without them then sends no message, and locks nothing on other nodes.
+   */
+  requestPrimaryFirst(keys: readonly EngineKey[]): void {
+    for (const key of keys) {
+      if (this.slotAt(key.bucket, key.position) === this.transaction.info.primary) this.request(key);
+      else this.#postponed.push(key);
+    }
+  }
+
+  /** Throws `RECORDS_MISSING` instead if keys are postponed, because a trial would only find those. */
   beginTrialIfMissing(): void {
+    if (this.#postponed.length > 0) this.requireRequested();
     this.isTrial = this.missingCount > 0;
   }
 
@@ -190,6 +204,7 @@ export class AcquiredRecords implements WriteSetSource {
   /** Acquires the missing keys and pages. Throws `TRANSACTION_ABORTED`, a `Refusal` or a `DamageError`. */
   async fetch(): Promise<void> {
     this.transaction.requireOpen();
+    if (this.fetchCount > 0) for (const key of this.#postponed.splice(0)) this.request(key);
     if (this.#missing.size + this.#missingPages.size === 0) return;
     this.#isAcquiringGuesses = this.isTrial && this.#guesses.size > 0;
     this.isTrial = false;

@@ -115,6 +115,11 @@ export class AdmissionQueue {
     return resource === undefined || !needsPlace(ticket, key) || !this.#blocks(resource, ticket);
   }
 
+  /** Whether other commands have places on the first key of an admitted command. */
+  isContended({ keys: [first = ''] }: AdmissionTicket): boolean {
+    return (this.#keys.get(first)?.holders.size ?? 0) > 1;
+  }
+
   /** Sets the memory of a running command. Returns false if it must enter again. */
   resize(ticket: AdmissionTicket, bytes: number): boolean {
     const { memory } = ticket;

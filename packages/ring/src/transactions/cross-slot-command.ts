@@ -12,6 +12,8 @@ export interface CrossSlotResult {
   readonly effects: CommandEffects | undefined;
   /** Whether it was killed or stopped, or has met a busy script. It must then not run again. */
   readonly isInterrupted: boolean;
+  /** Whether it has run nothing, because its `watchedKey` has changed. */
+  readonly hasLost: boolean;
 }
 
 /** A decoded command, transaction or script. It is run once for each transaction, until one of them ends well. */
@@ -21,11 +23,16 @@ export interface CrossSlotCommand {
   readonly position: number;
   /** The keys that the command names. A script may use others too. */
   readonly keys: readonly EngineKey[];
+  /** The first key that an EXEC watches. It is in the primary slot. */
+  readonly watchedKey: EngineKey | undefined;
   readonly hasScripts: boolean;
   /** Whether it has turned out to need a long run. */
   readonly isLong: boolean;
   /** Whether its script has run so long that other commands no longer wait for it. */
   readonly isBusy: boolean;
-  /** Acquires the records that it needs, and changes nothing. Throws `TRANSACTION_ABORTED`. */
-  run(records: AcquiredRecords): Promise<CrossSlotResult>;
+  /**
+   * Acquires the records that it needs, and changes nothing. `isContended` says whether other commands compete for its
+   * first key. Throws `TRANSACTION_ABORTED`.
+   */
+  run(records: AcquiredRecords, isContended: boolean): Promise<CrossSlotResult>;
 }

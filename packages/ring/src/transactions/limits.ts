@@ -18,6 +18,9 @@ export const MAX_ADMITTED_KEYS = 64;
  */
 export const MAX_WAITERS = 32_768;
 
+/** The times after which an unused turn on a watched key lapses, and after which a loser stops waiting for one. */
+export const WATCH_TURN_MS = { unused: 100, awaited: 1000 } as const;
+
 /** A command with more data than this gets the long deadline, and counts as work memory. */
 export const LARGE_BYTES: number = 256 * 1024;
 

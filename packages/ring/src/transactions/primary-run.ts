@@ -13,6 +13,7 @@
  *    over the commands of other nodes, and over commands within one slot.
  * 7. If a command needs several slices of steps, the short deadline is extended by twice the time that it took to reach
  *    its furthest step, which allows for one more attempt. An attempt that gets no further does not extend it.
+ * 8. A final reply may wait for its turn on a watched key. The command then holds nothing, and can no longer fail.
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
@@ -40,6 +41,7 @@ import type { Resolver } from './resolver.ts';
 import { admitChanges, applyChanges } from './slot-changes.ts';
 import type { SlotMessenger } from './slot-messenger.ts';
 import type { StoredRecord, StoredRecords } from './stored-records.ts';
+import type { WatchTurns } from './watch-turns.ts';
 
 const TIMED_OUT = refused('unavailable', 'the keys could not all be locked before the deadline; nothing was written');
 const TOO_MANY_WAITERS = refused('unavailable', 'too many commands across slots are waiting; nothing was written');
@@ -78,6 +80,7 @@ export interface PrimaryRunDeps {
   /** The ids of the transactions that have been started here, and have not ended. */
   readonly open: Map<string, Transaction>;
   readonly admission: AdmissionQueue;
+  readonly watchTurns: WatchTurns;
   readonly peers: Pick<Peers, 'check' | 'handlers' | 'isDown'>;
   partitions(): Partitions;
   pauseOf(db: number): Promise<undefined> | undefined;
@@ -102,6 +105,8 @@ export class PrimaryRun {
   #records: AcquiredRecords | undefined;
   /** The attempt whose connection has closed, so that its sender cannot receive the answer. */
   #orphanedRequest: ForwardedRequest | undefined;
+  /** The reply that waits for its turn (rule 8). */
+  #finalReply: Uint8Array | undefined;
   #beganMs: number;
   /** The time since which the command has waited for a slot without a leader, or for its commit to be applied. */
   #waitingSinceMs: number | undefined;
@@ -131,7 +136,8 @@ export class PrimaryRun {
   }
 
   async run(): Promise<void> {
-    const { counts, node, open } = this.#deps;
+    const { counts, node, open, watchTurns } = this.#deps;
+    if (this.#command.watchedKey !== undefined) watchTurns.onArrival(this.#command.watchedKey);
     if (this.#pendingFormat !== undefined) await this.#awaitUpgrade();
     while (!this.#hasEnded) {
       if (this.#ticket.state !== 'admitted') {
@@ -167,6 +173,7 @@ export class PrimaryRun {
    * the senders that have had a report in this round, and so know that this node is alive.
    */
   check(nowMs: number, informed: Set<number>): void {
+    if (this.#finalReply !== undefined) return this.#report(nowMs, informed);
     if (this.#ticket.state === 'waiting' && !this.#isAwaited()) return this.#returnToSender();
     if (this.#isPaused) this.#beganMs = nowMs;
     const leaderlessSlot = this.#findLeaderlessSlot();
@@ -194,7 +201,8 @@ export class PrimaryRun {
   #report(nowMs: number, informed: Set<number>): void {
     const { request } = this;
     const isRecent = nowMs - this.#reportedMs < WAITER_REPORT_MS;
-    if (isRecent && this.#ticket.state === 'waiting' && informed.has(request.node)) return;
+    const isWaiting = this.#ticket.state === 'waiting' || this.#finalReply !== undefined;
+    if (isRecent && isWaiting && informed.has(request.node)) return;
     this.#reportedMs = nowMs;
     informed.add(request.node);
     request.reportRunning();
@@ -202,6 +210,7 @@ export class PrimaryRun {
 
   /** Returns the command to its sender, because this node's term has ended. */
   abandon(): void {
+    if (this.#finalReply !== undefined) return this.#end('answered', this.#finalReply);
     // `left` makes it a retry, whose outcome is unknown if it is older than the next leader's request log.
     this.#end(this.#isLogged ? 'left' : 'elsewhere');
   }
@@ -371,9 +380,11 @@ export class PrimaryRun {
   }
 
   async #attempt(records: AcquiredRecords): Promise<void> {
-    const { admission, counts, node, resolver } = this.#deps;
+    const { admission, counts, node, resolver, watchTurns } = this.#deps;
     const { transaction } = records;
-    const { reply: result, effects, isInterrupted } = await this.#command.run(records);
+    const { watchedKey } = this.#command;
+    const isContended = admission.isContended(this.#ticket);
+    const { reply: result, effects, isInterrupted, hasLost } = await this.#command.run(records, isContended);
     const writtenSlots = effects?.writtenSlots ?? [];
     const reply = OUTCOME_ENCODING.encode({ type: 'ran', writtenSlots, result });
     // No majority has confirmed this leader, so an earlier leader may have committed the retried command.
@@ -384,7 +395,7 @@ export class PrimaryRun {
       for (const event of effects?.events ?? []) node.broker.publishEvent(0, event);
       counts.readOnly += 1;
       admission.succeed(this.#ticket, node.ports.clock.monotonicMs());
-      return this.#end('answered', reply);
+      return this.#answerAfter(hasLost && watchedKey !== undefined ? watchTurns.onLoss(watchedKey) : undefined, reply);
     }
     this.#requireOwnLock(transaction);
     let writtenBytes = 0;
@@ -402,8 +413,17 @@ export class PrimaryRun {
     counts.committed += 1;
     admission.succeed(this.#ticket, node.ports.clock.monotonicMs());
     node.ports.probe.reached('transaction: committed');
-    if (await resolver.complete(record, (stepCount) => this.#onProgress(stepCount))) this.#end('answered', reply);
-    else this.abandon();
+    if (!(await resolver.complete(record, (stepCount) => this.#onProgress(stepCount)))) return this.abandon();
+    return this.#answerAfter(watchedKey && watchTurns.onWin(watchedKey), reply);
+  }
+
+  async #answerAfter(turn: Promise<void> | undefined, reply: Uint8Array): Promise<void> {
+    if (turn !== undefined) {
+      this.#finalReply = reply;
+      this.#deps.admission.leave(this.#ticket);
+      await turn;
+    }
+    this.#end('answered', reply);
   }
 
   #requireOwnLock(transaction: Transaction): void {

@@ -30,6 +30,7 @@ import { Resolver } from './resolver.ts';
 import { SlotMessenger } from './slot-messenger.ts';
 import { StepHandler, type StepHandlerDeps } from './step-handler.ts';
 import { StoredRecords } from './stored-records.ts';
+import { WatchTurns } from './watch-turns.ts';
 
 export interface TransactionHostDeps
   extends TransactionHandlerDeps,
@@ -95,6 +96,7 @@ export class TransactionHost implements TransactionHandler {
       resolver,
       open,
       admission,
+      watchTurns: new WatchTurns(node),
       partitions,
       pauseOf,
       uniqueId,
@@ -111,7 +113,8 @@ export class TransactionHost implements TransactionHandler {
   }
 
   get isIdle(): boolean {
-    return this.#runs.size === 0 && this.#deps.records.isEmpty && !this.#deps.node.recordStore.slotLocks.any;
+    const { node, records, watchTurns } = this.#deps;
+    return this.#runs.size === 0 && records.isEmpty && watchTurns.isEmpty && !node.recordStore.slotLocks.any;
   }
 
   /** For status reports. `commandCount` includes the commands that wait to start. */
@@ -226,6 +229,7 @@ export class TransactionHost implements TransactionHandler {
     this.#isClosed = true;
     this.#timer?.cancel();
     this.#pauses.close();
+    this.#deps.watchTurns.close();
     this.onTermEnd(() => true);
     for (const partition of partitions) slotLocks.setUnloaded(partition, true);
     for (const queue of slotLocks.unloaded.values()) queue.update('in-doubt');
@@ -264,7 +268,7 @@ export class TransactionHost implements TransactionHandler {
   }
 
   #scheduleCheck(): void {
-    const { admission, node, resolver } = this.#deps;
+    const { admission, node, resolver, watchTurns } = this.#deps;
     const { clock } = node.ports;
     if (this.#isClosed) return;
     this.#timer ??= clock.setTimer(CHECK_INTERVAL_MS, () => {
@@ -275,6 +279,7 @@ export class TransactionHost implements TransactionHandler {
       for (const run of this.#runs.values()) run.check(clock.monotonicMs(), informed);
       assert(this.#runs.size > 0 || admission.isEmpty, 'a command that has ended keeps no place and no memory');
       resolver.check();
+      watchTurns.check(clock.monotonicMs());
       this.rates.sample(clock.monotonicMs());
       if (!this.isIdle) this.#scheduleCheck();
     });

@@ -8,6 +8,7 @@
  * 3. The function may have seen values that never existed together. Its result or its error is therefore reported only
  *    after its reads have been validated.
  */
+import { bytesToMapKey } from '../../bytes.ts';
 import type { Deadline } from '../../deadline.ts';
 import { TorcError } from '../../errors.ts';
 import type { ScriptValue } from '../../script-value.ts';
@@ -16,7 +17,7 @@ import { conditionalSet, whenPrepared } from '../command-words.ts';
 import { bytesIn } from '../replies.ts';
 import type { StoreBackend } from '../store-backend.ts';
 import { Draft } from './draft.ts';
-import { commitWords, isCommitted } from './scripts.ts';
+import { commitWords, isCommitted, type RecordedRead } from './scripts.ts';
 
 const NOT_AWAITED =
   "the transaction's function returned before its operations had ended, so nothing was written: await each of them";
@@ -62,16 +63,19 @@ export class Attempt implements ViewBackend {
 
   /** Returns the function's result, or throws its error. Returns `undefined` if a read is no longer valid. */
   async commit<T>(outcome: Outcome<T>): Promise<{ readonly result: T } | undefined> {
-    const { reads } = this.draft;
     // Stale reads cannot explain an error such as `unavailable`. After `unknown`, the function must not run again.
     if ('error' in outcome && outcome.error instanceof TorcError && outcome.error.code !== 'invalid')
       throw outcome.error;
     const writes = 'error' in outcome ? [] : this.draft.writes;
+    const reads = this.#busiestReadFirst();
     const key = (reads[0] ?? writes[0])?.command[1];
     if (key !== undefined) {
       const access = writes.length === 0 ? 'current-read' : 'write';
+      // A node runs the commits across slots of one connection in sequence.
+      this.#deadline.takePosition();
       const reply = await this.owner.calls.send(access, key, commitWords(reads, writes), this.#deadline.callOptions());
       if (!isCommitted(reply)) return undefined;
+      this.#deadline.recordSuccess();
     }
     if ('error' in outcome) throw outcome.error;
     return outcome;
@@ -112,6 +116,16 @@ export class Attempt implements ViewBackend {
         if (bytes === undefined || (await this.#write(conditionalSet(change, old, bytes))) !== null) return result;
       }
     });
+  }
+
+  /** The leader of the first key runs the commit, and detects a conflict there without asking other nodes. */
+  #busiestReadFirst(): readonly RecordedRead[] {
+    const { reads } = this.draft;
+    const { queues } = this.owner.calls;
+    if (reads.length < 2) return reads;
+    const lengths = reads.map(({ command }) => queues.lengthOf(bytesToMapKey(command[1])));
+    const busiest = lengths.indexOf(Math.max(...lengths));
+    return [...reads.slice(busiest), ...reads.slice(0, busiest)];
   }
 
   #read(command: KeyCommand): Promise<ScriptValue> {

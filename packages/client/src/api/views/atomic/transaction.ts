@@ -4,7 +4,6 @@
  */
 import { type Bytes, bytesOf, type NodeBuffer } from '../../bytes.ts';
 import type { CallOptions } from '../../call.ts';
-import { Deadline } from '../../deadline.ts';
 import { TorcError } from '../../errors.ts';
 import { warnOfIgnoredOptions } from '../../options.ts';
 import { Retries } from '../../retries.ts';
@@ -78,7 +77,7 @@ export async function runTransaction<T>(
 ): Promise<T> {
   const { calls } = store;
   const retries = new Retries(calls, options);
-  const first = new Attempt(store, new Deadline(calls, options));
+  const first = new Attempt(store, retries.deadline);
   const outcome = await first.run(() => work(new Transaction(first)));
   const { read, rewritten } = first.draft.keyNames();
   if ('error' in outcome || !rewritten.some((name) => calls.queues.isBusy(name))) {
