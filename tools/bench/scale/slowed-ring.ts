@@ -42,7 +42,7 @@ export async function startSlowedRing(folder: string, shape: Shape, options: Sca
     nodes.push(await startNode(standby, firstMetricsPort + nodes.length, timeoutMs));
     await change('add', `127.0.0.1:${port}`);
   }
-  if (!shape.isBaseline) await waitUntilGrouped(nodes, timeoutMs);
+  await waitUntilGrouped(nodes, timeoutMs);
   if (shape.isRebalanced) await change('rebalance');
   await waitUntilBalanced(nodes, timeoutMs);
   return nodes;
