@@ -11,7 +11,7 @@ import { dirname } from 'node:path';
 import { fileURLToPath, pathToFileURL } from 'node:url';
 import { V8_LAUNCH_FLAGS } from '@torc/server/process/relaunch';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
-import { replyToText } from '@torc/testkit/clients/reply-reader';
+import { ErrorReply, replyToText } from '@torc/testkit/clients/reply-reader';
 import { startRing } from '../contenders/torc.ts';
 import { type Counters, sumOf } from '../counters.ts';
 import { VALUE_BYTES } from '../load/closed-loop.ts';
@@ -101,7 +101,10 @@ async function prepareLoad(client: RawRespClient, keys: readonly number[], optio
   const get = (key: number): Promise<void> => send(valueForKey(key, VALUE_BYTES), 'GET', keyNameOf(key));
   const { command, level } = options;
   for (const key of keys) await set(key);
-  if (level !== undefined) await send('OK', 'TORC.LEVEL', command === 'SET' ? 'WRITE' : 'READ', level);
+  if (level !== undefined) {
+    const reply = await client.command('TORC.LEVEL', command === 'SET' ? 'WRITE' : 'READ', level);
+    if (reply instanceof ErrorReply) throw new Error(`TORC.LEVEL returned ${reply.message}`);
+  }
   return async (requests) => {
     for (let n = 0; n < requests; n += 1) await (command === 'SET' ? set : get)(keys[n % keys.length] as number);
   };
