@@ -98,7 +98,7 @@ export class CommandCoordinator {
   readonly #due: RoutedRequest[] = [];
   /** A planted bug: requests are not limited, and a slow leader counts as a failed one. */
   readonly #ignoresLoad: boolean;
-  /** Whether a request was open at the last tick. Only such a request can find its leader silent. */
+  /** Whether a request may have been open since the last tick. Only such a request can find its leader silent. */
   #isWatching = false;
   #count = 0;
 
@@ -261,6 +261,7 @@ export class CommandCoordinator {
     const withdrawals = this.#withdrawals;
     this.#open.tick(nowMs, this.#watch.tick(nowMs));
     this.#isWatching = this.#open.size > 0;
+    if (!this.#isWatching && this.#held.queues.size === 0) return this.#watch.forgetAnswers();
     this.#open.forEach((request) => {
       const { state } = request;
       if (state !== 'awaiting-hints' && !(state === 'deferred' && withdrawals.endsDeferral(request, nowMs))) return;
@@ -513,6 +514,7 @@ export class CommandCoordinator {
   #endOne(request: RoutedRequest, outcome: RequestOutcome): RoutedRequest | undefined {
     enterState(request, 'ended');
     this.#open.remove(request, outcome.outcome === 'answered');
+    if (this.#open.size === 0) this.#isWatching = false;
     if (request.leaderless !== undefined) this.#leaderless.onEnded(request);
     if (request.role === 'cross-slot') this.#deps.transactions().finish(request, outcome, this.#deliver);
     else this.#deliver(request, outcome);

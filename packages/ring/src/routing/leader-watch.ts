@@ -69,8 +69,8 @@ export class LeaderWatch {
   }
 
   /**
-   * Call once after each `tick`. Calls `abandon` for the requests whose receiver will not answer, and returns the
-   * partitions whose leader has been unresponsive for too long.
+   * Call this or `forgetAnswers` after each `tick`. It calls `abandon` for the requests whose receiver will not
+   * answer, and returns the partitions whose leader has been unresponsive for too long.
    */
   review(nowMs: number, abandon: (request: RoutedRequest) => void): ReadonlySet<number> {
     const { routes } = this.#deps;
@@ -86,8 +86,12 @@ export class LeaderWatch {
       if (isSilent || (isLost && !this.#ignoresLoad)) silent.add(partition);
       if (at !== undefined && this.#hasFailed(at, partition, isSilent)) abandon(request);
     });
-    this.#oldestAnswered.clear();
+    this.forgetAnswers();
     return silent;
+  }
+
+  forgetAnswers(): void {
+    if (this.#oldestAnswered.size > 0) this.#oldestAnswered.clear();
   }
 
   /** Whether the request may have lost its time to a long turn of this node or of a replica. */

@@ -47,6 +47,7 @@ export class OpenRequests extends IncreasingIntegerKeyMap<RoutedRequest> {
   /** `passedMs` is the time since the last tick, without this node's own stalls. */
   tick(nowMs: number, passedMs: number): void {
     this.#window.tick(nowMs);
+    if (this.size === 0) return;
     this.forEach((request) => {
       const delay = delayOf(request);
       delay.idleMs += passedMs;
