@@ -88,6 +88,7 @@ export interface ReplicationObserver {
   onActivity(peer: number): void;
   /** See `ReplicationProtocolDeps.onElected`. */
   onElected(partition: number): void;
+  /** A turn's notices are always followed by `onTurnEnd`. */
   onNotice(notice: ReplicationNoticeToLocalNode, nowMs: number): void;
   onTick(nowMs: number): void;
   onTurnEnd(nowMs: number): void;

@@ -114,6 +114,8 @@ export class Router implements RouterApi, ReplicationObserver {
   readonly #pause: ShardingLayoutSwitchCommandGate;
   readonly #callers = new Map<number, Caller>();
   readonly #own: OwnCommandRun;
+  /** Set from a turn's first notice until its results are sent. A result in between needs no further turn. */
+  #isEndingTurn = false;
   #runner: CommandRunner | undefined;
   #transactions: TransactionHandler | undefined;
   readonly #onUnsent = (to: number, counts: readonly number[]): void => this.#coordinator.unsent(to, counts);
@@ -289,6 +291,7 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   onNotice(notice: ReplicationNoticeToLocalNode, nowMs: number): void {
+    this.#isEndingTurn = true;
     if (notice.type === 'serves' || notice.type === 'left' || notice.type === 'caught-up')
       this.#deps.node.evictor.onRingChange();
     if (notice.type === 'committed') this.#executor.committed(notice.token);
@@ -322,6 +325,7 @@ export class Router implements RouterApi, ReplicationObserver {
     if (partitions !== this.#pause.partitions) this.#pause.update(partitions);
     this.#executor.endTurn(nowMs);
     this.#coordinator.endTurn(nowMs);
+    this.#isEndingTurn = false;
     this.#deps.node.keyChanges.relay?.flush();
     if (this.#withheld.isActive) this.#withheld.flush();
     if (this.#offers.isActive) this.#offers.flush();
@@ -455,7 +459,7 @@ export class Router implements RouterApi, ReplicationObserver {
       if (this.#callers.get(node)?.onEnd !== onEnd) return;
       if (end.reply.length > workMemory.largeBytes && mayWithhold(end)) this.#withheld.add(node, end);
       else this.#forwarding.answer(node, end);
-      this.#deps.leaders.wake();
+      if (!this.#isEndingTurn) this.#deps.leaders.wake();
     };
     const caller = { sinceMs: Math.floor(nowMs), onEnd, commandCount: 0, writeCount: 0 };
     this.#callers.set(node, caller);
