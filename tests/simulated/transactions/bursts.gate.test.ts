@@ -1,6 +1,7 @@
 /** Transactions across slots that conflict on one key use its capacity, and every client gets its share. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { connectOnPlatform } from '@torc/client/connect';
 import { Transaction } from '@torc/cluster/transactions/transaction';
 import { ReplyReader } from '@torc/testkit/clients/reply-reader';
 import { simPlatform } from '@torc/testkit/clients/sim-platform';
@@ -47,6 +48,24 @@ test('a burst commits at least at 70 % of the rate of one client, and starves no
     // The library's pauses are random, so only the turns of WATCH have a tight bound.
     const roundMs = (1000 * clientCount) / result.soloPerSecond;
     assert.ok(result.longestWaitMs <= (burst.client === 'redis' ? 2 : 10) * roundMs, text);
+  }
+});
+
+test("a burst that outlasts the store's timeout commits completely", async () => {
+  const { ring, counter, list } = await start();
+  const { clock } = ring.world;
+  const store = await ring.world.settle(connectOnPlatform(simPlatform(ring), { nodes: ['n1:7379'], timeoutMs: 150 }));
+  await ring.pipeline('n1')(`RENAME ${counter} ${list}`);
+  // Transactions that read wait in the store's queue, and the others on its connection.
+  for (const reads of [true, false]) {
+    const beganMs = clock.monotonicMs();
+    const transact = (): Promise<void> =>
+      store.transaction(async (tx) => {
+        await (reads ? tx.increment(counter) : tx.put(counter, '1'));
+        await store.list(list).in(tx).push(1);
+      });
+    await ring.world.settle(Promise.all(Array.from({ length: 40 }, transact)));
+    assert.ok(clock.monotonicMs() - beganMs > 300);
   }
 });
 

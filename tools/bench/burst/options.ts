@@ -1,7 +1,7 @@
 /** The command line of `npm run bench -- burst`. */
 import { defineCommand, flag, type OptionsOf } from '../../cli/command-line.ts';
-import { integer } from '../../cli/flag-parsers.ts';
-import { outputFlags, subsetFlag, TORC_FLAG } from '../shared-flags.ts';
+import { integer, subsetOf } from '../../cli/flag-parsers.ts';
+import { outputFlags, TORC_FLAG } from '../shared-flags.ts';
 
 export const BURST_ROWS = ['library', 'own-keys', 'blind', 'watch', 'multi'] as const;
 
@@ -14,7 +14,7 @@ export const BURST_COMMAND = defineCommand({
     'to the list. In "own-keys", each also increments a key of its own, and in "blind" they read nothing. "watch" is a ' +
     'loop of WATCH, GET and MULTI on one connection for each client, and "multi" a pipeline of MULTI with INCR.',
   flags: {
-    rows: subsetFlag('--rows <list>', 'workloads', BURST_ROWS),
+    rows: flag('--rows <list>', 'workloads', subsetOf(BURST_ROWS), 'library,own-keys,watch'),
     clients: flag('--clients <count>', 'clients, which are spread over the nodes', integer(1, 1000), '4'),
     count: flag('--count <count>', 'transactions of all clients together', integer(1, 4000), '500'),
     torc: TORC_FLAG,
