@@ -103,9 +103,10 @@ export interface ReplicationProtocolDeps {
   readonly mayFollow?: (replica: Replica, term: Term) => boolean;
   /**
    * Called when the replica has voted for another node, or has granted its pre-vote while it has no leader.
-   * `mayFollow` will probably be called for that node soon.
+   * `mayFollow` will probably be called for that node soon. `isContinued` says whether its log position continues
+   * the replica's.
    */
-  readonly onVoted?: (replica: Replica, term: Term) => void;
+  readonly onVoted?: (replica: Replica, term: Term, isContinued: boolean) => void;
   /** Called when the configuration `next` has taken the replica from this node. Its records are still stored. */
   readonly onDropped?: (replica: Replica, next: ReplicaConfiguration) => void;
   /** Transfers table files for a full copy. If omitted, full copies are sent as individual records. */
@@ -173,7 +174,7 @@ export class ReplicationProtocolContext {
   readonly compare: (request: ReplicaComparisonRequest) => RunningReplicaComparison;
   readonly pace: (kind: RateLimitedWorkKind, work: () => void) => boolean;
   readonly mayFollow: (replica: Replica, term: Term) => boolean;
-  readonly onVoted: (replica: Replica, term: Term) => void;
+  readonly onVoted: (replica: Replica, term: Term, isContinued: boolean) => void;
   readonly onDropped: (replica: Replica, next: ReplicaConfiguration) => void;
   readonly tables: SstableTransferHost;
   readonly holdsCommands: () => boolean;

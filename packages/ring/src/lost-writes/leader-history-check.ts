@@ -101,14 +101,14 @@ export class LeaderHistoryCheck {
 
   /** Whether the leader of `term` may overwrite the replica. If that is unknown, this starts the check. */
   mayFollow(replica: Replica, term: Term): boolean {
-    if (!this.#isNeeded(replica, term)) return true;
+    if (!this.#isNeeded(replica, term, compareTerms(replica.continuedIn, term) === 0)) return true;
     return this.#begin(replica, term, (check, likely) => this.#run(check, term, likely));
   }
 
   /** Checks a candidate in advance. A rejected first append would delay the failover by a probe. */
-  onVoted(replica: Replica, term: Term): void {
-    if (replica.copy.state !== 'whole' || isOfEarlierGeneration(replica, term) || !this.#isNeeded(replica, term))
-      return;
+  onVoted(replica: Replica, term: Term, isContinued: boolean): void {
+    if (replica.copy.state !== 'whole' || isOfEarlierGeneration(replica, term)) return;
+    if (!this.#isNeeded(replica, term, isContinued)) return;
     this.#begin(replica, term, async (check, likely) => {
       const { writes } = await this.#newestWritesOf(replica, likely);
       const answer = await this.#ask(term.node, tombstonePurgeHorizonOf(replica.copy), writes, true);
@@ -188,14 +188,14 @@ export class LeaderHistoryCheck {
     };
   }
 
-  #isNeeded(replica: Replica, term: Term): boolean {
+  #isNeeded(replica: Replica, term: Term, isContinued: boolean): boolean {
     const { clock, peers } = this.#deps;
     if (this.#isSkipped || !peers.protocols.has(term.node, 6)) return false;
     const nowMs = clock.monotonicMs();
     const isSettled = nowMs - (this.#reachedMs.get(term.node) ?? nowMs) >= SETTLED_MS;
     const check = this.#checkOf(replica);
     const mayHaveForked = check.hasProof || isOfEarlierGeneration(replica, term);
-    if (isSettled && !mayHaveForked && compareTerms(replica.continuedIn, term) === 0) return false;
+    if (isSettled && !mayHaveForked && isContinued) return false;
     return check.passed === undefined || compareTerms(check.passed, term) !== 0;
   }
 

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ZERO_POSITION } from '@torc/cluster/replication/position';
+import { Replica } from '@torc/cluster/replication/replica';
 import { LEASE_MS, RaftGroup, term } from '../raft-group.ts';
 
 test('the preferred replica wins the first election', () => {
@@ -61,6 +62,16 @@ test('granting a pre-vote does not stop a voter from voting in a lower term', ()
   group.isolate(0);
   assert.equal(group.requestVote(2, term(9, 1), { isPreVote: true }), 'granted');
   assert.equal(group.requestVote(2, term(5, 1)), 'granted');
+});
+
+test("a rival's pre-vote does not exempt the rival from the check of its history", (context) => {
+  const group = RaftGroup.elected();
+  group.isolate(0);
+  const observeTerm = context.mock.method(Replica.prototype, 'observeTerm');
+  assert.equal(group.requestVote(2, term(5, 0)), 'granted');
+  const voter = observeTerm.mock.calls[0]?.this as Replica;
+  group.requestVote(2, term(5, 1), { isPreVote: true });
+  assert.deepEqual(voter.continuedIn, term(5, 0));
 });
 
 test("a slow voter refuses other nodes' pre-votes while its candidate may still win, and a fast one does not", () => {
