@@ -52,3 +52,15 @@ test('a new ring regroups once, when all of its members are up', async () => {
   await world.settle(regroup());
   assert.equal(world.topology.changes?.length, 1);
 });
+
+test('without clients, the preferred replicas lead as soon as a new ring has regrouped', async () => {
+  const { world } = await SimRing.start({ ...SMALL_SHARDED, nodes: 6, partitionBits: 7 });
+  await world.settle(Promise.all(world.members.map(({ running, clock }) => regroupNewRing(running, clock))));
+  await world.until(() => world.topology.changes?.[0]?.state === 'done', { withinMs: 60_000 });
+  await world.pass(1000);
+  for (const { running, actor } of world.members) {
+    const placements = world.topology.classes[0]?.placements ?? assert.fail();
+    for (const [partition, { replicas }] of placements.entries())
+      if (replicas[0]?.actor === actor) assert.equal(running.leaders.leadership?.leaderOf(partition), actor);
+  }
+});

@@ -208,7 +208,7 @@ export class HandOverScheduler {
    * changes: the followers, a node's state (such as a full disk), or which node is preferred as leader.
    */
   #whenDue(state: LeaderState): 'now' | 'gradually' | 'later' | 'never' {
-    const { isDamaged, node, nowMs, startedMs } = this.#context;
+    const { hasClients, isDamaged, node, nowMs, startedMs } = this.#context;
     const [stream] = this.#successors(state);
     if (stream === undefined) {
       this.#preferred.delete(state);
@@ -225,7 +225,11 @@ export class HandOverScheduler {
     // without the usual delay, so that clients do not wait for two nodes in turn to fill their caches and compile their
     // code.
     const isAfterStart = state.replica.leaderChanges === 1 && nowMs - startedMs < CAUGHT_UP_MS;
-    const isFirstLeader = state.replica.copy.commit.term.count === 0 || (isAfterStart && colocationNode !== node);
+    // The first leader after a move is arbitrary too. Without clients the delay protects nothing, and the first clients
+    // would get a slot map that is about to change.
+    const isAfterMove = state.term.count === 1 && !hasClients();
+    const isFirstLeader =
+      state.replica.copy.commit.term.count === 0 || ((isAfterStart || isAfterMove) && colocationNode !== node);
     if (isFirstLeader && triedMs === undefined && state.replica.rank(stream.to) === 0) return 'gradually';
     const known = this.#preferred.get(state);
     if (known?.stream !== stream) this.#preferred.set(state, { stream, sinceMs: nowMs });
