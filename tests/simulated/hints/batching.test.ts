@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { HINT_BATCH_INTERVAL_MS } from '@torc/cluster/hints/hinted-handoff';
+import { Leader } from '@torc/cluster/replication/leader/leader';
 import { REPLICATION_STATE_BUCKET, ReplicationStateRecords } from '@torc/ring/replication/replica-store/state-records';
 import { SimRing } from '@torc/testkit/sim-ring';
 
@@ -100,4 +101,14 @@ it('new hints reuse the records of delivered ones, and the rest are erased', asy
   assert.ok(mock.callCount() < 50, `${mock.callCount()} deletions`);
   await ring.world.pass(150);
   assert.ok(stateCount() <= before + 1, `${stateCount() - before} records are left`);
+});
+
+it("a read through another node makes the leader send a hint's deferred append", async (t) => {
+  const { ring, holder, other, write } = await start('leader');
+  t.mock.method(ring.node(holder).leaders.leadership?.hints ?? assert.fail(), 'endBatchInterval', () => {});
+  await write(10);
+  const { mock } = t.mock.method(Leader.prototype, 'sendDeferred');
+  await write(1);
+  assert.deepEqual(await ring.pipeline(other)('GET k'), ['0']);
+  assert.equal(mock.callCount(), 1);
 });

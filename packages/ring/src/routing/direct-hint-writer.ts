@@ -107,6 +107,7 @@ export class DirectHintWriter implements DirectHintWriterApi {
     if (changes === undefined || isOverBudget || hints !== this.#host.hints()) return false;
     assert(written.length === 1, 'the command writes one key');
     hints.keep({ id: this.#host.nextId(), partition, stamp, changes });
+    this.#deps.node.ports.probe.reached('hints: stored without routing');
     return true;
   }
 

@@ -242,8 +242,11 @@ export class Leader {
    * Waits for append `number` to commit. A numeric token is then reported to the host node, and a callback is called.
    */
   wait(state: LeaderState, number: number, token: CommitWaiter['token']): void {
-    const { waits } = state;
+    const { group, waits } = state;
     if (waits.length === 0) state.waitingSinceMs = this.#context.nowMs;
+    // A read may need an append that was deferred because its writes were acknowledged as hints.
+    if (typeof token === 'number' && group !== undefined && group.awaited < Math.min(number, group.touched))
+      this.sendDeferred();
     // Keep `waits` sorted by log index. The new item does not always belong at the end, because a read may wait for a
     // lower index than the last queued write does.
     let at = waits.length;
