@@ -63,7 +63,7 @@ export function recordAfterWrite(
 ): TorcRecord {
   const localVector = local?.vector ?? [];
   const context = options.context ?? localVector;
-  const seen = unionVectors(localVector, context);
+  const seen = context === localVector ? localVector : unionVectors(localVector, context);
   assert(dot.stamp > highestStamp(seen), 'a new stamp must exceed every stamp in its context');
   const sibling: Sibling = { ...version, dot };
   const siblings = [sibling, ...(local?.siblings.filter((old) => !vectorCoversDot(context, old.dot)) ?? [])];

@@ -337,6 +337,7 @@ export class HintedHandoff {
     const { node, nowMs, options, replicas } = this.#context;
     const role = replicas.get(partition)?.role;
     if (role?.kind === 'leaderless' || role?.kind === 'candidate') return 0;
+    if (role?.kind === 'leader' && queue.isAppendedIn(role.state)) return 0;
     const to = role?.kind === 'follower' ? role.incoming.from : role === undefined ? undefined : node;
     const hasTimedOut = queue.sentTo === to && nowMs >= queue.resendAtMs;
     if (queue.sentTo !== to || hasTimedOut) {
@@ -398,7 +399,10 @@ export class HintedHandoff {
     if (queue.onCommitted(held, at)) this.#due.add(held.hint.partition);
   }
 
-  #storeLocally(hint: Hint): void {
+  #storeLocally(given: Hint): void {
+    // A hint's bytes may share a slab with others, which a backlog in one partition must not keep alive.
+    const isBehind = this.waitedMs(given.partition) > this.#context.options.leaseMs;
+    const hint = isBehind ? { ...given, changes: given.changes.slice() } : given;
     this.#newestMs = this.#context.nowMs;
     this.#newBytes += estimateMessageItemBytes(hint);
     if (this.#held.get(hint.id) === undefined) this.#enqueue(hint, 0);

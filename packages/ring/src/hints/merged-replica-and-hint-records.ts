@@ -6,6 +6,7 @@ import { copyBytes } from '@torc/base/bytes';
 import { decodeRecord, encodedRecordBytes, encodeRecordInto } from '@torc/base/record/codec';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
+import { allocateSlabBytes } from '@torc/base/slab';
 import {
   ENTRY_HEADER_BYTES,
   ENTRY_TYPE_FULL_RECORD,
@@ -70,11 +71,11 @@ export function encodeChangeList(
   return writer.written;
 }
 
-/** Encodes a list of one change, in an array of its own. */
+/** Encodes a list of one change. */
 export function encodeChange(key: EngineKey, record: TorcRecord | undefined): Uint8Array {
   const keyBytes = KEY_PREFIX_BYTES + key.end - key.start;
   const recordBytes = record === undefined ? 0 : encodedRecordBytes(record);
-  const bytes = new Uint8Array(ENTRY_HEADER_BYTES + keyBytes + recordBytes);
+  const bytes = allocateSlabBytes(ENTRY_HEADER_BYTES + keyBytes + recordBytes);
   writeEntryHeader(bytes, 0, ENTRY_TYPE_FULL_RECORD, KEY_COUNT_UNCHANGED, keyBytes, recordBytes);
   writeKeyPrefix(bytes, ENTRY_HEADER_BYTES, key.bucket, key.position);
   copyBytes(key.bytes, key.start, key.end, bytes, ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES);

@@ -12,6 +12,7 @@ import { equalBytes } from '@torc/base/bytes';
 import type { Level } from '@torc/base/consistency-level';
 import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
 import { winningSiblingStamp } from '@torc/base/record/encoded-record';
+import { copyToSlab } from '@torc/base/slab';
 import type { HintedHandoff } from '@torc/cluster/hints/hinted-handoff';
 import type { Leadership } from '@torc/cluster/leadership';
 import { type RecordChangesByteRange, recordChangesInByteRange } from '@torc/cluster/replication/changes';
@@ -142,7 +143,7 @@ function copyEntryOf(key: EngineKey, range: RecordChangesByteRange): Pick<Hint, 
     if (readBucketFromKeyPrefix(list, keyStart) !== key.bucket) continue;
     if (!equalBytes(list, keyStart + KEY_PREFIX_BYTES, keyEnd, key.bytes, key.start, key.end)) continue;
     assert(!entry.isPatch, 'a blind write logs a whole record');
-    return { changes: list.slice(keyStart - ENTRY_HEADER_BYTES, end), stamp: winningSiblingStamp(list, keyEnd) };
+    return { changes: copyToSlab(list, keyStart - ENTRY_HEADER_BYTES, end), stamp: winningSiblingStamp(list, keyEnd) };
   }
   return undefined;
 }

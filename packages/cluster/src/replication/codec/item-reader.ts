@@ -4,6 +4,7 @@
  */
 import { ByteReader } from '@torc/base/byte-reader';
 import { readU32 } from '@torc/base/bytes';
+import { allocateSlabBytes } from '@torc/base/slab';
 import { type PackedLogEntries, PACKED_INDEX_BYTES_PER_ENTRY, NO_LOG_ENTRIES } from './entries.ts';
 import { REPLICATION_LIMITS as LIMITS } from './limits.ts';
 import { ZERO_POSITION, type LogPosition } from '../position.ts';
@@ -106,6 +107,15 @@ export class MessageItemReader extends ByteReader {
   blob(): Uint8Array {
     if (!this.flag()) return NO_BYTES;
     return new Uint8Array(this.raw(this.#other(this.varint(), 0)));
+  }
+
+  /** Like `blob`, for bytes that are usually needed only for a moment. The copy may share a slab with others. */
+  briefBlob(): Uint8Array {
+    if (!this.flag()) return NO_BYTES;
+    const bytes = this.raw(this.#other(this.varint(), 0));
+    const copy = allocateSlabBytes(bytes.length);
+    copy.set(bytes);
+    return copy;
   }
 
   /** Reads an append's entries. The result points into the message's bytes. */

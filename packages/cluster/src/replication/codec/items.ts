@@ -230,7 +230,7 @@ export function readHint(reader: MessageItemReader, before: Hint | undefined): H
     partition: reader.partition(before?.partition),
     id: readRequestId(reader, before?.id),
     stamp: reader.number(before?.stamp),
-    changes: reader.blob(),
+    changes: reader.briefBlob(),
   };
 }
 
