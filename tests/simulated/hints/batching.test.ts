@@ -1,7 +1,7 @@
 /** Tests the cost of writes at level `one` on a healthy ring, and what other commands see of them. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { HINT_BATCH_INTERVAL_MS } from '@torc/cluster/hints/hinted-handoff';
+import { HINT_BATCH_INTERVAL_MS, HintedHandoff } from '@torc/cluster/hints/hinted-handoff';
 import { Leader } from '@torc/cluster/replication/leader/leader';
 import { REPLICATION_STATE_BUCKET, ReplicationStateRecords } from '@torc/ring/replication/replica-store/state-records';
 import { SimRing } from '@torc/testkit/sim-ring';
@@ -104,11 +104,14 @@ it('new hints reuse the records of delivered ones, and the rest are erased', asy
 });
 
 it("a read through another node makes the leader send a hint's deferred append", async (t) => {
-  const { ring, holder, other, write } = await start('leader');
-  t.mock.method(ring.node(holder).leaders.leadership?.hints ?? assert.fail(), 'endBatchInterval', () => {});
-  await write(10);
+  const { ring, other, send, write } = await start('leader');
+  const read = ring.pipeline(other);
+  await read('GET k');
+  await write(50);
   const { mock } = t.mock.method(Leader.prototype, 'sendDeferred');
-  await write(1);
-  assert.deepEqual(await ring.pipeline(other)('GET k'), ['0']);
+  t.mock.method(HintedHandoff.prototype, 'endBatchInterval', () => {});
+  await write(20);
+  await send('SET k last');
+  assert.deepEqual(await read('GET k'), ['last']);
   assert.equal(mock.callCount(), 1);
 });
