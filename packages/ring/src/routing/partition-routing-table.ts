@@ -159,6 +159,7 @@ export class PartitionRoutingTable {
   /** Returns an error with upgrade advice if no leader can be elected because too many replicas are refused. */
   refusal(partition: number): RejectedOutcome | undefined {
     const { peers, ring } = this.#deps;
+    if (peers.incompatible.size === 0) return undefined;
     const replicas = this.#deps.partitions().countedOf(partition);
     const others = replicas.filter((actor) => peers.incompatible.has(actor));
     if (others.length === 0 || replicas.length - others.length > replicas.length / 2) return undefined;

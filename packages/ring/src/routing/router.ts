@@ -248,7 +248,7 @@ export class Router implements RouterApi, ReplicationObserver {
   run(request: RoutedRequest): void {
     const partition = this.#deps.leaders.partitions.ofRange(request.rangeId);
     if (partition === undefined) return request.onEnd(rejectedOutcome('unavailable', PARTITIONS_SPLIT_ERROR_MESSAGE));
-    const refusal = this.#deps.peers.incompatible.size === 0 ? undefined : this.routes.refusal(partition);
+    const refusal = this.routes.refusal(partition);
     if (refusal !== undefined) return request.onEnd(refusal);
     this.#coordinator.run(request, partition);
     this.#deps.leaders.wake();
@@ -364,11 +364,11 @@ export class Router implements RouterApi, ReplicationObserver {
 
   /** Handles a peer's commands, or the results of this node's commands. Returns false for a malformed message. */
   #receive(from: number, body: Uint8Array): boolean {
-    this.#deps.leaders.wake();
     const nowMs = this.#deps.node.ports.clock.monotonicMs();
     const receive = (): boolean => {
       const message = decodeCommandMessage(body);
       this.#coordinator.onMessage(from);
+      if (message.type !== 'results') this.#deps.leaders.wake();
       if (message.type === 'commands') this.#serve(from, message, nowMs);
       else if (message.type === 'acceptances') this.#withheld.onAccepted(from, message.attempts);
       else {
@@ -381,6 +381,8 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   #onResult(from: number, end: ForwardedResult, nowMs: number): void {
+    // An answer leaves no work for the end of the turn, except to start a successor, which schedules that itself.
+    if (end.kind !== 'answered' || this.#offers.isActive) this.#deps.leaders.wake();
     if (end.kind === 'fetched') this.#leaderless.selector.onAnswered(from, end.count, nowMs);
     if (end.kind === 'offered') return this.#offers.add(from, end);
     if (end.kind === 'pause-writes') return this.#deps.node.workMemory.pauseForwardedWrites(from, end.leader);
