@@ -53,6 +53,8 @@ export class Dispatcher {
   /** Whether the next command has waited for the memory to forward it. */
   #hasQueued = false;
   #isDeferred = false;
+  /** Whether the last command went to another node. The next ones probably do too, and need no keys of this node. */
+  #wasForwarded = false;
   readonly #upcomingKeys = (): EngineKey[] => {
     this.#decoder.rewind();
     return keysOfBufferedCommands(this.#decoder, this.#call.db);
@@ -91,6 +93,7 @@ export class Dispatcher {
 
   /** Prefetches the keys of the buffered commands. Returns the number of commands covered, which is at least 1. */
   prefetch(): number {
+    if (this.#wasForwarded) return 1;
     const count = prefetchPipeline(this.#decoder, this.#call);
     if (count > 1) this.hasUsedStore = true;
     return count;
@@ -216,6 +219,7 @@ export class Dispatcher {
     const resumed = this.#waiting;
     if (resumed !== undefined) this.#resetWait();
     this.hasUsedStore = true;
+    this.#wasForwarded = false;
     const waiting =
       this.#call.session.tracking?.options.noLoop === true
         ? this.#executeAsWriter(command, resumed)
@@ -277,6 +281,7 @@ export class Dispatcher {
     const layoutPause = this.#call.ringHost?.leaders.pauseOf(this.#call.db);
     if (layoutPause !== undefined) return this.#postpone({ reason: 'pause', until: layoutPause });
     if (monitors.any) monitors.feed(this.#call, command);
+    this.#wasForwarded = true;
     this.#ring.start(command, sizeBytes);
   }
 
