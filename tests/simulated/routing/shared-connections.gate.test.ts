@@ -4,7 +4,7 @@ import { test, type TestContext } from 'node:test';
 import type { SimConnection } from '@torc/sim/network/connection';
 import { RELIABLE_NETWORK } from '@torc/sim/network/settings';
 import { SimTransport } from '@torc/sim/network/transport';
-import { SimRing } from '@torc/testkit/sim-ring';
+import { nodesInDc, SimRing } from '@torc/testkit/sim-ring';
 
 const OPTIONS = { partitionBits: 4, partitionsPerMember: 1 };
 const ALL_PAIRS = ['n1 n2', 'n1 n3', 'n2 n3'];
@@ -89,4 +89,15 @@ test('a member whose large message occupies a slow connection does not count as 
     assert.equal(ring.node(leader).peers.isDown(ring.sim(far).actor), false);
   }
   assert.equal(losses(), 0);
+});
+
+test('a follower in another data centre gets its results while a backlog of appends waits for it', async () => {
+  const ring = await SimRing.start({ ...OPTIONS, members: [...nodesInDc('a', 2), ...nodesInDc('b', 1)] });
+  const leader = ring.leader('k') as string;
+  const far = leader === 'b1' ? 'a1' : 'b1';
+  ring.world.network.slow([`h-${leader}`], [`h-${far}`], { bandwidthFactor: 100 / RELIABLE_NETWORK.bytesPerMs });
+  assert.equal((await ring.write(leader, 'k', 'x'.repeat(500_000), 'quorum')).outcome, 'applied');
+  const beganMs = ring.world.scheduler.nowMs();
+  assert.deepEqual(await ring.pipeline(far)('INCR count'), [1]);
+  assert.ok(ring.world.scheduler.nowMs() - beganMs < 1500);
 });

@@ -1,6 +1,7 @@
 /**
  * Keeps this node's *link* to each other member open: the connection on which it sends, and on which the answers
- * return. Two members of protocol 6 share one connection for both their links (`docs/internals/connections.md`).
+ * return. Two members of protocol 6 in one data centre share one connection for both their links
+ * (`docs/internals/connections.md`).
  *
  * 1. A link leaves its connection only by closing it, so both sides learn that messages may have been lost.
  * 2. A link opens only when this node's own dial has reached the member. If the same process already uses a connection
@@ -211,7 +212,7 @@ export class OutgoingLinks {
     assert(link?.connection === dialled, 'a dial that its link has given up was closed, and does not open');
     if (memberActorIdOf(this.#deps.ring.topology, dialled.peer) !== actor) return dialled.close();
     if (!this.admit(actor, dialled)) return dialled.close();
-    if (isJoinable(link)) {
+    if (this.#mayJoin(link)) {
       link.connection = link.peersConnection;
       dialled.close();
     }
@@ -227,7 +228,7 @@ export class OutgoingLinks {
     const wasShared = link.connection === link.peersConnection;
     link.peersConnection = connection;
     if (wasShared || !link.isOpen || link.connection === connection) return;
-    if (this.#deps.ring.actor > link.actor && isJoinable(link)) this.redial(link);
+    if (this.#deps.ring.actor > link.actor && this.#mayJoin(link)) this.redial(link);
   }
 
   /** Called when any connection with a member has ended, or has been closed because the member has replaced it. */
@@ -271,6 +272,16 @@ export class OutgoingLinks {
     this.protocols.note(actor, protocol);
   }
 
+  /**
+   * Whether the link's connection is direct, and reaches the process that uses `peersConnection`. Between data
+   * centres, appends may outrun the network, and the answers for the other link must not wait behind their backlog.
+   */
+  #mayJoin({ actor, connection, peersConnection, tunnel }: Link): boolean {
+    const { ring } = this.#deps;
+    if (tunnel !== undefined || peersConnection === undefined) return false;
+    return peersConnection.peer?.boot === connection?.peer?.boot && ring.dcOf(actor) === ring.dcOf(ring.actor);
+  }
+
   #connect(link: Link): void {
     const handler = this.#deps.handlerOf(link.actor, () => connection);
     const connection: Connection = this.#deps.transport.connect(link.address, 'urgent', handler);
@@ -302,9 +313,4 @@ export class OutgoingLinks {
     connection?.close();
     for (const waiting of link.waiting.values()) waiting.resolve(why);
   }
-}
-
-/** Whether the link's connection is direct, and reaches the process that uses `peersConnection`. */
-function isJoinable({ connection, peersConnection, tunnel }: Link): boolean {
-  return tunnel === undefined && peersConnection !== undefined && peersConnection.peer?.boot === connection?.peer?.boot;
 }
