@@ -174,3 +174,26 @@ test('older hints undo no MOVE, and a MOVE of a missing key deletes nothing', as
   await ring.world.pass(5000);
   assert.deepEqual(await ask('KEYS *', 'SELECT 1', 'MGET k missing'), [['missing'], 'OK', ['new', null]]);
 });
+
+test("the cutoffs of a flush keep a later leader's write at one, although its clock is far behind them", async () => {
+  const ring = await SimRing.start({ buckets: DEFAULT_BUCKETS.slice(0, 1), unsharded: [0] });
+  const first = ring.leader('k') ?? '';
+  ring.sim(first).clock.jumpWall(3_600_000);
+  assert.deepEqual((await ring.pipeline(first)('MULTI', 'FLUSHDB', 'EXEC')).at(-1), ['OK']);
+  await ring.stopNode(first);
+  await ring.world.pass(2000);
+  await ring.startNode(first);
+  await ring.world.pass(2000);
+  const second = ring.leader('k') ?? '';
+  assert.notEqual(second, first);
+  // An idle leader has no recent quorum, and would not write to its own log.
+  await ring.pipeline(second)('TORC.LEVEL READ strict', 'GET k');
+  const cut = ring.cutOff(second);
+  assert.equal((await ring.pipeline(second)('TORC.LEVEL WRITE one', 'SET k v')).at(-1), 'OK');
+  await ring.world.pass(3000);
+  // A third term undoes the entry, so only the hint is left.
+  assert.deepEqual(await ring.pipeline(first)('INCR other'), [1]);
+  cut.heal();
+  await ring.world.until(() => ring.node(second).leaders.hintCount === 0);
+  assert.deepEqual(await ring.pipeline(first)('GET k'), ['v']);
+});

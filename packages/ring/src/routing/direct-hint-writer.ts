@@ -32,7 +32,7 @@ import type { LeaderlessCommandHost } from '../hints/leaderless-command.ts';
 import { MergedReplicaAndHintRecords } from '../hints/merged-replica-and-hint-records.ts';
 
 export interface DirectHintWriterDeps extends Pick<ReplicationHost, 'appends' | 'store' | 'wake'> {
-  readonly node: Pick<NodeParts, 'engine' | 'identity' | 'keyLocks' | 'ports' | 'recordStore'>;
+  readonly node: Pick<NodeParts, 'engine' | 'identity' | 'keyLocks' | 'ports' | 'recordStore' | 'stamps'>;
   readonly policy: HintPolicy;
   readonly counts: Pick<RequestCounts, 'localWrites'>;
   readonly routes: Pick<PartitionRoutingTable, 'demandOf' | 'refusal'>;
@@ -60,13 +60,15 @@ export class DirectHintWriter implements DirectHintWriterApi {
   }
 
   begin(key: EngineKey, level: Level, own: Keyspace): Keyspace | undefined {
-    const { identity, recordStore } = this.#deps.node;
+    const { identity, recordStore, stamps } = this.#deps.node;
     const hints = this.#host.hints();
     const partition = this.#deps.partitions().openAt(key.bucket, key.position);
     if (hints === undefined || partition === undefined || !this.#admits(partition, level, hints)) return undefined;
     const isAtLeader = this.#mayWriteAsLeader(partition, hints);
     if (isAtLeader) {
       this.#running = { key, partition, hints, isAtLeader };
+      // Like every hint, it must exceed the stamps of a clock that is far ahead, or a flush's cutoff could drop it.
+      stamps.exceed(stamps.highest);
       recordStore.running.begin(0);
       recordStore.writer.setActor(actorIdForHintedHandoffWrites(identity.actor));
       return own;
