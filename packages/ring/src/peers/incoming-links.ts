@@ -17,6 +17,8 @@ export interface IncomingLinksDeps {
   readonly stamps: HybridTimestampSource;
   readonly handlers: PeerHandlers;
   readonly io: MessageIo;
+  /** See `AnswerDiversions.active`. */
+  readonly diverted: ReadonlyMap<Connection, Connection>;
   readonly outgoing: Pick<OutgoingLinks, 'isClosed' | 'onClosed'>;
 }
 
@@ -88,11 +90,12 @@ export class IncomingLinks {
     // Reply to a peer's startup greeting with the highest timestamp seen, even if it was too far ahead for this node's
     // clock to adopt. The peer may have issued that timestamp and then lost its disk, and must not issue it again.
     const head = { id: request.id, stamp: answer.kind === 'greeted' ? stamps.highest : stamps.last };
-    if (this.#deps.io.send(connection, { ...answer, ...head })) return;
+    const carrier = this.#deps.diverted.get(connection) ?? connection;
+    if (this.#deps.io.send(carrier, { ...answer, ...head })) return;
     // The reply could not be sent. Close the connection instead of sending a rejection: a rejection guarantees that
     // nothing was done, and this request may have had an effect.
     if (request.kind === 'change-replicas') return connection.close();
-    this.#deps.io.send(connection, {
+    this.#deps.io.send(carrier, {
       kind: 'refused',
       code: 'too-busy',
       text: 'the reply exceeds the message size limit or does not fit in the send queue',

@@ -1,16 +1,19 @@
 /**
  * Receives the messages of one connection with a member, whichever side has opened it. The connection may carry this
- * node's link, the member's link, both, published messages, or a tunnel.
+ * node's link, the member's link, both, published messages, diverted answers, or a tunnel.
  *
  * 1. The first message of a link is a heartbeat. That is how the other side learns which connection the link uses.
- * 2. A request is answered on the connection on which it arrived.
+ * 2. A request is answered on the connection on which it arrived, or on its side connection. A diverted answer is
+ *    handled as if it had arrived on the shared connection.
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { CloseReason, Connection, ConnectionHandler, PeerIdentity } from '@torc/base/ports/transport';
 import { protocolOf } from '@torc/base/protocol';
 import type { PeerSilenceDetector } from '@torc/cluster/failure/detector';
-import type { PeerMessage } from '@torc/wire/peer/messages';
+import type { DiversionMessage, PeerMessage } from '@torc/wire/peer/messages';
 import type { HybridTimestampSource } from '@torc/node/time/hybrid-timestamp-source';
+import type { AnswerDiversions } from './answer-diversions.ts';
+import { AnswerMerger } from './answer-merger.ts';
 import type { Heartbeats } from './heartbeats.ts';
 import type { IncomingLinks } from './incoming-links.ts';
 import { MIN_ANNOUNCED_BYTES, type StallWarnings } from './message-io.ts';
@@ -32,6 +35,11 @@ export interface MemberConnectionDeps {
   readonly incoming: IncomingLinks;
   readonly heartbeats: Heartbeats;
   readonly tunnels: TunnelHost;
+  readonly diversions: AnswerDiversions;
+  /** The mergers of the open shared connections whose answers the peer has ever diverted. */
+  readonly mergers: Map<Connection, AnswerMerger>;
+  /** Lets a side connection find the handler of its shared connection. */
+  readonly receivers: WeakMap<Connection, MemberConnection>;
 }
 
 export class MemberConnection implements ConnectionHandler {
@@ -47,6 +55,9 @@ export class MemberConnection implements ConnectionHandler {
   #isTracked = false;
   /** Set once the connection has turned out to carry a tunnel. */
   #carrier: ConnectionHandler | undefined;
+  /** Set on both the shared connection and its side connection, from the peer's first diversion on. */
+  #merger: AnswerMerger | undefined;
+  #source: 'shared' | 'side' = 'shared';
 
   constructor(
     deps: MemberConnectionDeps,
@@ -64,28 +75,41 @@ export class MemberConnection implements ConnectionHandler {
     const { outgoing } = this.#deps;
     const connection = (this.#connection = this.#connectionOf());
     this.#protocol = protocolOf(connection.peer?.features ?? []);
+    this.#deps.receivers.set(connection, this);
     if (this.#origin === 'dialled') outgoing.onDialled(this.#actor, connection);
     else if (outgoing.admit(this.#actor, connection)) outgoing.dialBack(this.#actor);
     else connection.close();
   }
 
   received(bytes: Uint8Array, start: number, end: number): void {
+    if (this.#merger !== undefined) this.#merger.receive(this.#source, bytes, start, end);
+    else if (!this.#handle(bytes, start, end)) this.#connection.close();
+  }
+
+  /** Returns false if the connection must be closed. */
+  #handle(bytes: Uint8Array, start: number, end: number): boolean {
     const { clock, detector, handlers, incoming, outgoing, stamps } = this.#deps;
     const actor = this.#actor;
     const connection = this.#connection;
     const link = outgoing.links.get(actor);
     // There is no link if the sender or this node has been removed from the ring.
-    if (link === undefined || this.#protocol < outgoing.minProtocol) return connection.close();
-    if (this.#carrier !== undefined) return this.#carrier.received(bytes, start, end);
+    if (link === undefined || this.#protocol < outgoing.minProtocol) return false;
+    if (this.#carrier !== undefined) {
+      this.#carrier.received(bytes, start, end);
+      return true;
+    }
+    // A link that has given up its connection must get no more answers from the side connection.
+    if (this.#merger !== undefined && link.connection !== connection) return false;
     if (end - start >= MIN_ANNOUNCED_BYTES) this.#deps.stallWarnings.announce(end - start);
     const message = receiveMessage(bytes, start, end, stamps);
-    if (message === undefined) return connection.close();
+    if (message === undefined) return false;
     const { kind } = message;
     if (kind === 'open-tunnel') {
       if (this.#origin === 'accepted' && !this.#carriesPeersLink)
         this.#carrier = this.#deps.tunnels.take(actor, connection, message);
-      return this.#carrier === undefined ? connection.close() : undefined;
+      return this.#carrier !== undefined;
     }
+    if (kind === 'divert') return this.#onDiversion(link, message);
     const nowMs = clock.monotonicMs();
     detector.recordMessage(actor, nowMs);
     const isProbe = kind === 'beat' && this.#onHeartbeat(link);
@@ -101,7 +125,8 @@ export class MemberConnection implements ConnectionHandler {
     if (!this.#isTracked) this.#track(kind);
     if ('remainingMs' in message) incoming.serve(actor, connection, message);
     else if ('id' in message) this.#onReply(link, message);
-    else if (!handlers.deliver(actor, message)) connection.close();
+    else return handlers.deliver(actor, message);
+    return true;
   }
 
   drained(): void {
@@ -112,9 +137,36 @@ export class MemberConnection implements ConnectionHandler {
     const { incoming, outgoing } = this.#deps;
     const connection = this.#connectionOf();
     this.#carrier?.closed(reason);
+    this.#merger?.close();
+    this.#deps.mergers.delete(connection);
+    this.#deps.diversions.onClosed(connection);
     outgoing.onClosed(this.#actor, connection, reason, refusedPeer);
     incoming.inbound.onClosed(connection);
     incoming.publishing.onClosed(connection);
+  }
+
+  #onDiversion(link: Link, message: DiversionMessage): boolean {
+    const { diversions, receivers } = this.#deps;
+    const connection = this.#connection;
+    if (message.step === 'probe') diversions.onProbe(connection);
+    else if (message.step === 'echo') diversions.onEcho(connection);
+    else if (link.connection === connection) this.#ensureMerger().onMark(message);
+    else {
+      const shared = link.isOpen && link.connection !== undefined ? receivers.get(link.connection) : undefined;
+      if (shared === undefined || message.step !== 'begin') return false;
+      const merger = shared.#ensureMerger();
+      if (!merger.attach(connection)) return false;
+      this.#merger = merger;
+      this.#source = 'side';
+      merger.onMark(message);
+    }
+    return true;
+  }
+
+  #ensureMerger(): AnswerMerger {
+    this.#merger ??= new AnswerMerger(this.#connection, (bytes, start, end) => this.#handle(bytes, start, end));
+    this.#deps.mergers.set(this.#connection, this.#merger);
+    return this.#merger;
   }
 
   /** Returns false if the heartbeat is itself an answer, as it is on this node's connection to a peer of protocol 5. */

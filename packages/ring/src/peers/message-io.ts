@@ -10,6 +10,7 @@ import {
   encodedMessageBytes,
 } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
+import type { Link } from './outgoing-links.ts';
 
 /** The encoding buffer for ordinary messages. It can be reused at once, because sending copies. */
 const OUT = new Uint8Array(512 * 1024);
@@ -23,23 +24,33 @@ export const REPLICATION_SEND_BUFFER: Uint8Array = OUT.subarray(REPLICATION_BODY
 /** Smaller pieces of work do not count towards a stall warning, so that ordinary commands need no bookkeeping. */
 export const MIN_ANNOUNCED_BYTES = 4096;
 
+/** A connection with this much queued is backed up. It takes 2 ms to send at 1 Gbit/s, and 130 ms at 2 MB/s. */
+export const BACKLOG_BYTES: number = 256 * 1024;
+
 export interface StallWarnings {
   announce(bytes: number): void;
 }
 
 export class MessageIo {
   readonly #stallWarnings: StallWarnings;
+  readonly #onBacklog: (link: Link) => void;
 
-  constructor(stallWarnings: StallWarnings) {
+  /** `onBacklog` is called before a link's message is queued, if the connection is backed up with it. */
+  constructor(stallWarnings: StallWarnings, onBacklog: (link: Link) => void) {
+    this.#onBacklog = onBacklog;
     this.#stallWarnings = stallWarnings;
   }
 
   /**
    * Returns false if the message was not sent. With `isHeld`, it may stay queued until the next one. The connection may
-   * retain a body from `largeBuffers` (`Connection.sendParts`).
+   * retain a body from `largeBuffers` (`Connection.sendParts`). `link` is the link that sends, and absent for answers.
    */
-  send(connection: Connection, message: PeerMessage, isHeld = false): boolean {
+  send(connection: Connection, message: PeerMessage, isHeld = false, link?: Link): boolean {
     const length = encodedMessageBytes(message);
+    if (link !== undefined) {
+      link.unprobedBytes += length;
+      if (connection.queuedBytes + length >= BACKLOG_BYTES) this.#onBacklog(link);
+    }
     // Nothing else from this node arrives on the connection until a large message has been transmitted.
     if (length >= MIN_ANNOUNCED_BYTES) this.#stallWarnings.announce(length);
     try {

@@ -59,6 +59,8 @@ export interface Link {
   answeredMs: number;
   /** The number of open direct connections that broke since `LinkDetour` last looked. */
   resets: number;
+  /** The bytes sent since `AnswerDiversions` last probed the link. */
+  unprobedBytes: number;
   backoffMs: number;
   retry: Timer | undefined;
   readonly waiting: Map<number, PendingRequest>;
@@ -120,7 +122,7 @@ export class OutgoingLinks {
     this.#refuseOldMembers();
     for (const [actor, address] of members) {
       if (this.links.has(actor)) continue;
-      const closed = { connection: undefined, isOpen: false, isWanted: false, retry: undefined };
+      const closed = { connection: undefined, isOpen: false, isWanted: false, retry: undefined, unprobedBytes: 0 };
       const health = { askedMs: Number.POSITIVE_INFINITY, answeredMs: Number.NEGATIVE_INFINITY, resets: 0 };
       const link: Link = { actor, address, backoffMs: FIRST_BACKOFF_MS, waiting: new Map(), ...closed, ...health };
       this.links.set(actor, link);
@@ -274,7 +276,7 @@ export class OutgoingLinks {
 
   /**
    * Whether the link's connection is direct, and reaches the process that uses `peersConnection`. Between data
-   * centres, appends may outrun the network, and the answers for the other link must not wait behind their backlog.
+   * centres, appends often outrun the network, and diverting the answers would cost round trips.
    */
   #mayJoin({ actor, connection, peersConnection, tunnel }: Link): boolean {
     const { ring } = this.#deps;

@@ -14,6 +14,8 @@ import type { PeerSilenceDetector } from '@torc/cluster/failure/detector';
 import type { PeerMessage } from '@torc/wire/peer/messages';
 import type { HybridTimestampSource } from '@torc/node/time/hybrid-timestamp-source';
 import type { Deadlines } from '@torc/node/time/deadlines';
+import { AnswerDiversions } from './answer-diversions.ts';
+import type { AnswerMerger } from './answer-merger.ts';
 import { EventLoopStallWarningExchange } from './event-loop-stall-warning-exchange.ts';
 import { Heartbeats } from './heartbeats.ts';
 import { IncomingLinks } from './incoming-links.ts';
@@ -65,6 +67,9 @@ export class Peers {
   readonly #heartbeats: Heartbeats;
   readonly #incoming: IncomingLinks;
   readonly #connectionDeps: MemberConnectionDeps;
+  /** See `AnswerDiversions.active`. */
+  readonly #diverted: ReadonlyMap<Connection, Connection>;
+  readonly #mergers = new Map<Connection, AnswerMerger>();
   readonly #routes: RouteFinder;
   readonly inbound: InboundConnections;
   readonly busy: StallWarningTracker;
@@ -85,7 +90,7 @@ export class Peers {
     const { detector, identity, ring, stamps } = deps;
     const { busy, handlers } = this;
     const stallWarnings = new EventLoopStallWarningExchange({ clock, ring, stamps, peers: this, busy });
-    const io = new MessageIo(stallWarnings);
+    const io = new MessageIo(stallWarnings, (link) => diversions.onBacklog(link));
     const tunnels = this.#makeTunnelHost();
     const outgoing = new OutgoingLinks({
       clock,
@@ -104,10 +109,13 @@ export class Peers {
       onTooOld: (actor) => this.inbound.of(actor)?.close(),
     });
     const { links } = outgoing;
-    const incoming = new IncomingLinks({ clock, stamps, handlers, io, outgoing });
+    const diversions: AnswerDiversions = new AnswerDiversions({ clock, transport, stamps, links });
+    const incoming = new IncomingLinks({ clock, stamps, handlers, io, outgoing, diverted: diversions.active });
     const common = { clock, identity, stamps, detector, handlers };
     const heartbeats = new Heartbeats({ ...common, ring, io, links, incoming: () => incoming.greeted });
-    this.#connectionDeps = { ...common, stallWarnings, outgoing, incoming, heartbeats, tunnels };
+    const answers = { diversions, mergers: this.#mergers, receivers: new WeakMap<Connection, MemberConnection>() };
+    this.#connectionDeps = { ...common, ...answers, stallWarnings, outgoing, incoming, heartbeats, tunnels };
+    this.#diverted = diversions.active;
     this.stallWarnings = stallWarnings;
     this.#io = io;
     this.#outgoing = outgoing;
@@ -119,6 +127,7 @@ export class Peers {
     const isEnabled = (): boolean => deps.usesRelays();
     this.#routes = new RouteFinder({ clock, self: ring.actor, busy, outgoing, tunnels, peers: this, isEnabled });
     this.inbound = incoming.inbound;
+    handlers.onRound(() => diversions.round());
     ring.onChange(() => this.#outgoing.sync());
   }
 
@@ -176,7 +185,7 @@ export class Peers {
     link.waiting.set(id, waiting);
     link.isWanted = true;
     this.#deps.deadlines.set(waiting, deadlineMs);
-    if (!this.#io.send(link.connection, request)) waiting.resolve('unreachable');
+    if (!this.#io.send(link.connection, request, false, link)) waiting.resolve('unreachable');
   }
 
   /** Sends a one-way message, which may be lost. Returns false if it was not sent. */
@@ -184,7 +193,7 @@ export class Peers {
     const link = this.#links.get(actor);
     if (link?.isOpen !== true) return false;
     link.isWanted = true;
-    return this.#sendNow(link.connection, message);
+    return this.#sendNow(link.connection, message, link);
   }
 
   /** Like `send`, but the message may stay queued until the next one to the same peer. */
@@ -192,7 +201,7 @@ export class Peers {
     const link = this.#links.get(actor);
     if (link?.connection === undefined || !link.isOpen) return false;
     link.isWanted = true;
-    return this.#io.send(link.connection, message, true);
+    return this.#io.send(link.connection, message, true, link);
   }
 
   /** Until `uncork`, `send` and `sendBack` only queue their messages, so that each connection takes one write. */
@@ -215,7 +224,7 @@ export class Peers {
   connectionsTo(actor: number): Connection[] {
     const link = this.#links.get(actor);
     if (link === undefined) return [];
-    const both = new Set([link.isOpen ? link.connection : undefined, this.inbound.of(actor)]);
+    const both = new Set([link.isOpen ? link.connection : undefined, this.answerConnectionTo(actor)]);
     return [...both].filter((one) => one !== undefined);
   }
 
@@ -247,9 +256,21 @@ export class Peers {
     if (link !== undefined) link.isWanted = true;
   }
 
-  /** Like `send`, on the connection on which the peer last sent appends or commands. */
+  /** The connection on which the peer last sent appends or commands, or its side connection during a diversion. */
+  answerConnectionTo(actor: number): Connection | undefined {
+    const connection = this.inbound.of(actor);
+    return connection && (this.#diverted.get(connection) ?? connection);
+  }
+
+  /** Closes the peers' links, so that they begin new replication streams. No further message of theirs is delivered. */
+  closeInbound(): void {
+    for (const merger of this.#mergers.values()) merger.close();
+    this.inbound.closeAll();
+  }
+
+  /** Like `send`, for an answer to the peer's appends or commands. */
   sendBack(actor: number, message: PeerMessage): boolean {
-    return this.#sendNow(this.inbound.of(actor), message);
+    return this.#sendNow(this.answerConnectionTo(actor), message);
   }
 
   get isClosed(): boolean {
@@ -262,9 +283,9 @@ export class Peers {
     this.#outgoing.close();
   }
 
-  #sendNow(connection: Connection | undefined, message: PeerMessage): boolean {
+  #sendNow(connection: Connection | undefined, message: PeerMessage, link?: Link): boolean {
     if (connection === undefined) return false;
-    const isSent = this.#io.send(connection, message, true);
+    const isSent = this.#io.send(connection, message, true, link);
     if (this.#isCorked) this.#corked.push(connection);
     else connection.push?.();
     return isSent;

@@ -417,7 +417,7 @@ export class ReplicationHost {
     // Mark replication as running only after the `onAbandoned` callback above. That callback may run commands, and they
     // must not get access to the old protocol instance.
     this.#lifecycle.apply('restart');
-    peers.inbound.closeAll();
+    peers.closeInbound();
     for (const peer of ring.others) if (peers.isConnected(peer)) this.#onReached(peer);
     this.#beginStreams(this.#protocol, clock.monotonicMs());
     this.#placing.place(this.#protocol, this.store);

@@ -29,7 +29,7 @@ const RETRY_MS = 2;
 export interface ReplyOffersDeps {
   readonly clock: Clock;
   readonly workMemory: WorkMemory;
-  readonly peers: Pick<Peers, 'send' | 'inbound'>;
+  readonly peers: Pick<Peers, 'send' | 'answerConnectionTo'>;
   readonly stamps: Pick<HybridTimestampSource, 'last'>;
   /** Queues a result for the peer. */
   answer(to: number, result: ForwardedResult): void;
@@ -99,7 +99,7 @@ export class WithheldReplies {
   }
 
   #sendAccepted(peer: number, replies: Map<string, WithheldReply>): void {
-    let queuedBytes = this.#deps.peers.inbound.of(peer)?.queuedBytes ?? 0;
+    let queuedBytes = this.#deps.peers.answerConnectionTo(peer)?.queuedBytes ?? 0;
     for (const [id, { result, holding, isAccepted, isLastUse }] of replies) {
       if (!isAccepted) continue;
       if (queuedBytes >= MAX_QUEUED_BYTES) return this.#retryLater();

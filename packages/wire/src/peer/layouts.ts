@@ -25,6 +25,7 @@ import {
   type RingPositionRange,
   type PartitionReplicaReference,
   type NodeBootCountAndBootId,
+  DIVERSION_STEPS,
 } from './messages.ts';
 import { type ReplicaPlacementVersion, DISK_SPACE_LEVELS, type PartitionReplicaStatus } from './move-messages.ts';
 import { TOPIC_KINDS } from './pubsub-messages.ts';
@@ -162,6 +163,7 @@ export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, 
   topology: [9, struct({ document })],
   beat: [10, struct(heartbeat)],
   'beat-answer': [27, struct(heartbeat)],
+  divert: [29, struct({ step: oneOf(DIVERSION_STEPS, 'diversion step'), side: u53, move: u53 })],
   greet: [14, struct({ ...request, ...start, after: otherStart })],
   greeted: [15, struct({ ...reply, epoch: u53, knows: otherStart })],
   progress: [230, struct(logProgress)],

@@ -166,6 +166,21 @@ export interface HeartbeatAnswer extends Omit<HeartbeatMessage, 'kind'> {
   readonly kind: 'beat-answer';
 }
 
+export const DIVERSION_STEPS = ['probe', 'echo', 'leave', 'begin', 'end', 'return'] as const;
+
+/**
+ * Moves the sender's answers off a shared connection and back, since protocol 6. `leave` and `return` are marks on the
+ * shared connection, `begin` and `end` on the side connection. An `echo` answers a `probe`.
+ */
+export interface DiversionMessage extends MessageHeader {
+  readonly kind: 'divert';
+  readonly step: (typeof DIVERSION_STEPS)[number];
+  /** Numbers the sender's side connections from 1, and is 0 in a probe or an echo: u53. */
+  readonly side: number;
+  /** Numbers the moves to and from this side connection from 1, and is 0 in a probe or an echo: u53. */
+  readonly move: number;
+}
+
 /** A stall warning: the sender may be silent for a while because of a long event-loop turn. */
 export interface StallWarningMessage extends MessageHeader {
   readonly kind: 'busy';
@@ -318,6 +333,7 @@ export type PeerMessage =
   | TopologyMessage
   | HeartbeatMessage
   | HeartbeatAnswer
+  | DiversionMessage
   | StallWarningMessage
   | GossipEnvelope
   | ListKeysRequest

@@ -72,6 +72,13 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
   topology: fields({ kind: only('topology'), stamp: u53, document: bytes }),
   beat: fields({ kind: only('beat'), stamp: u53, epoch: u53, boot: u53, lagMs: u32, nowMs: u53 }),
   'beat-answer': fields({ kind: only('beat-answer'), stamp: u53, epoch: u53, boot: u53, lagMs: u32, nowMs: u53 }),
+  divert: fields({
+    kind: only('divert'),
+    stamp: u53,
+    step: fc.constantFrom('probe', 'leave', 'return'),
+    side: u53,
+    move: u53,
+  }),
   busy: fields({ kind: only('busy'), stamp: u53, sequence: u53, durationMs: u32 }),
   'list-keys': fields({
     kind: only('list-keys'),

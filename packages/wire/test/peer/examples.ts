@@ -36,6 +36,7 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
   topology: { kind: 'topology', stamp: STAMP, document: asciiBytes('document') },
   beat: { kind: 'beat', stamp: STAMP, epoch: 5, boot: 2, lagMs: 4, nowMs: 61000 },
   'beat-answer': { kind: 'beat-answer', stamp: STAMP, epoch: 5, boot: 2, lagMs: 4, nowMs: 61000 },
+  divert: { kind: 'divert', stamp: STAMP, step: 'leave', side: 3, move: 1 },
   busy: { kind: 'busy', stamp: STAMP, sequence: 3, durationMs: 2000 },
   'list-keys': {
     kind: 'list-keys',
