@@ -15,7 +15,7 @@ export function interceptLeaders(real: RouterApi, actor: number): InterceptedLea
   const leaders: InterceptedLeaders = {
     interceptor: (_command, _ended, carry) => carry(),
     isSaturatedFor: (oldest) => real.isSaturatedFor(oldest),
-    enableFastPath: () => void Object.assign(leaders, { local: real.local }),
+    enableFastPath: () => void Object.assign(leaders, { local: real.local, directHints: real.directHints }),
     leads: (partition) => real.leaderOf(partition) === actor,
     run: (request) =>
       leaders.interceptor(
@@ -31,8 +31,9 @@ export function interceptLeaders(real: RouterApi, actor: number): InterceptedLea
     admits: (partition, db) => real.admits(partition, db),
     pauseOf: (db) => real.pauseOf(db),
     leaderOf: (partition) => real.leaderOf(partition),
-    // Disable the local fast path, so that every command goes through `run`.
+    // Disable the local fast paths, so that every command goes through `run`.
     local: { begin: () => false, end: () => true, cancel: () => {}, readsLocalReplica: false },
+    directHints: { begin: () => undefined, end: () => false },
   };
   return leaders;
 }
