@@ -203,7 +203,7 @@ function falseRingCheckOf(
 }
 
 function startCheckOf(
-  { node, parts, files: { peerBoots, ownBoots, marker }, start, listener, random }: OpenedMember,
+  { node, parts, files: { peerBoots, ownBoots, marker }, start, isolation, listener, random }: OpenedMember,
   { ring, peers, recoveryStatus, falseRing, requests, forks, progress, lostWrites }: MembershipParts,
   leaders: () => ReplicationHost,
   diskListener: DiskHistoryListener | undefined,
@@ -212,7 +212,7 @@ function startCheckOf(
   const shared = { clock, probe, peers, recoveryStatus, start, ownBoots, peerBoots, progress, lostWrites, leaders };
   return new StaleDiskCheck({
     clock,
-    history: new DiskHistoryCheck({ ...shared, ring, node: parts, random: random.fork('restamping') }),
+    history: new DiskHistoryCheck({ ...shared, ring, isolation, node: parts, random: random.fork('restamping') }),
     node,
     ring,
     peers,
@@ -223,6 +223,7 @@ function startCheckOf(
     peerBoots,
     ownBoots,
     marker,
+    isolation,
     start,
     listener: diskListener,
     skipLostStamps: clockAdvancerAfterLoss(parts.stamps, parts.recordStore),

@@ -6,6 +6,7 @@ import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
 import type { JoiningNode, Membership, RingEntry } from '@torc/node/ring-entry';
 import { sleep } from '@torc/node/time/sleep';
 import { type ClusterFiles, openClusterFiles } from './membership/cluster-files.ts';
+import { Isolation } from './membership/isolation.ts';
 import { resetReplicationState } from './replication/replica-store/reset-state.ts';
 import type { RingOptions } from './ring-parts.ts';
 
@@ -13,6 +14,7 @@ import type { RingOptions } from './ring-parts.ts';
 export interface OpenedMember extends Pick<JoiningNode, 'node' | 'parts' | 'listener'> {
   readonly files: ClusterFiles;
   readonly start: NodeBootCountAndBootId;
+  readonly isolation: Isolation;
   readonly random: Random;
   readonly disk: Disk;
 }
@@ -37,7 +39,8 @@ export function ringEntryOf<Member extends Membership>(
       if (delayMs > 0) await sleep(clock, delayMs);
       const start = { boot: node.identity.boot, bootId: random.fork('life').uint32() };
       await files.ownBoots.add(start);
-      return () => compose({ node, parts, listener, files, start, random, disk });
+      const isolation = await Isolation.begin(disk, files.ownBoots, { actor, ...start });
+      return () => compose({ node, parts, listener, files, start, isolation, random, disk });
     };
   };
   return { actor, topology, boot, withholdsFlags, open };

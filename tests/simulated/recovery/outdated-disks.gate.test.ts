@@ -14,9 +14,15 @@ import { OutdatedDiskRun } from '@torc/sim/workloads/outdated-disks';
 import { SimRing, valuesOf } from '@torc/testkit/sim-ring';
 import { isCaughtUp, start, startRing, writeAll } from './ring.ts';
 
-for (const seed of [0, 3, 6]) {
+for (const seed of [0, 3, 6, 13]) {
   test(`a reverted machine keeps its new writes, and revives no old ones (variant ${seed})`, async () => {
     assert.deepEqual(await new OutdatedDiskRun(seed).revertMachine(), []);
+  });
+}
+
+for (const seed of [0, 1, 2, 3]) {
+  test(`a hint with a second holder takes effect once, and a later delete holds (variant ${seed})`, async () => {
+    assert.deepEqual(await new OutdatedDiskRun(seed, [], 5).shareHint(), []);
   });
 }
 

@@ -99,6 +99,7 @@ export const PLANTED_BUGS = [
   'hint-carries-head',
   'reverted-hints-keep-stamps',
   'delivered-hints-restamped',
+  'shared-hints-restamped',
   'running-snapshot-trusted',
   'committed-tail-overwritten',
   'forked-positions-trusted',

@@ -160,11 +160,15 @@ export class HintedHandoff {
     return number;
   }
 
-  /** Gives up the hints `removed` without delivering them, and stores `added` on this node. */
+  /** Gives up the hints `removed` without delivering them, and stores `added`, all in the open log batch. */
   replace(removed: readonly Hint[], added: readonly Hint[]): void {
     for (const hint of added) this.#storeLocally(hint);
-    for (const { id } of removed) this.#onCommitted(id, ZERO_POSITION);
-    for (const [partition, queue] of this.#queues) this.#dropDelivered(partition, queue);
+    for (const { id } of removed) {
+      this.#onCommitted(id, ZERO_POSITION);
+      const held = this.#held.get(id);
+      const queue = held && this.#queues.get(held.hint.partition);
+      if (held !== undefined && queue !== undefined) this.#forget(queue, held);
+    }
   }
 
   get partitions(): Iterable<number> {
@@ -437,16 +441,20 @@ export class HintedHandoff {
 
   #dropDelivered(partition: number, queue: HintQueue): void {
     const { taken } = queue;
-    const { store, flaws, replicas } = this.#context;
+    const { flaws, replicas } = this.#context;
     if (taken.size === 0) return;
     const copy = replicas.get(partition)?.copy;
     const reached = copy && logPositionOf(copy);
     for (const [held, at] of taken) {
       if (reached !== undefined && comparePositions(reached, at) < 0 && !flaws.hintsLetGoEarly) return;
-      taken.delete(held);
-      queue.bytes -= held.hint.changes.length;
-      this.#held.delete(held.hint.id);
-      store.forgetHint(held.hint.id);
+      this.#forget(queue, held);
     }
+  }
+
+  #forget(queue: HintQueue, held: HeldHint): void {
+    queue.taken.delete(held);
+    queue.bytes -= held.hint.changes.length;
+    this.#held.delete(held.hint.id);
+    this.#context.store.forgetHint(held.hint.id);
   }
 }

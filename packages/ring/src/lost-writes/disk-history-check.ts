@@ -5,10 +5,12 @@
  *    process, the machine was reverted together with its memory.
  * 2. A reverted machine may have accepted writes under an old clock. Leaders would ignore these hints as delivered
  *    long ago, so they get new stamps. The hints that were already on the copy did get delivered, and must keep theirs.
- * 3. A peer stores a member's boots before it takes any hint from it. A hint is therefore *new* if its boot follows the
- *    last one that the disk and the peer share. After a revert with memory, it is new if it was made after the process
- *    found a connection closed that was still open in the snapshot.
+ * 3. Only a hint that has never left this node is *new*, because any other copy keeps the old dot. The node must have
+ *    been isolated since the hint's boot (`isolation.ts`), and that boot must follow the last one that the disk and the
+ *    peer share. After a revert with memory, a hint is new if it was made after the process found all its connections
+ *    closed, of which the peer's was still open in the snapshot.
  * 4. A hint below the horizon that may be either is saved as a lost write.
+ * 5. The new hints of a key are restamped together, because the later ones contain or supersede the earlier dots.
  */
 import { readU32 } from '@torc/base/bytes';
 import { groupBy } from '@torc/base/group-by';
@@ -29,6 +31,7 @@ import { ChangeListReader, ChangeListWriter, keyBytesToString } from '../replica
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { isSameBoot } from '../membership/boot-list.ts';
+import type { Isolation } from '../membership/isolation.ts';
 import type { LogProgressExchange } from '../membership/log-progress-exchange.ts';
 import type { OwnBootHistory } from '../membership/own-boot-history.ts';
 import { BOOTS_PER_PEER, type PeerBootIds } from '../membership/peer-boot-ids.ts';
@@ -44,6 +47,7 @@ export interface DiskHistoryCheckDeps
   readonly node: Pick<NodeParts, 'engine' | 'identity' | 'stamps'>;
   readonly random: Random;
   readonly start: NodeBootCountAndBootId;
+  readonly isolation: Isolation;
   readonly ownBoots: OwnBootHistory;
   readonly peerBoots: PeerBootIds;
   readonly progress: LogProgressExchange;
@@ -61,6 +65,7 @@ export class DiskHistoryCheck implements DiskHistory {
   readonly #ignoresProgress: boolean;
   readonly #keepsStamps: boolean;
   readonly #restampsAll: boolean;
+  readonly #restampsShared: boolean;
   readonly #knowsNoBoot = new Map<number, boolean>();
   #hasCorrectedClock = false;
 
@@ -72,6 +77,7 @@ export class DiskHistoryCheck implements DiskHistory {
     this.#ignoresProgress = probe.planted('running-snapshot-trusted');
     this.#keepsStamps = probe.planted('reverted-hints-keep-stamps');
     this.#restampsAll = probe.planted('delivered-hints-restamped');
+    this.#restampsShared = probe.planted('shared-hints-restamped');
     peers.handlers.onRequest('ask-history', (from, request) => this.#serve(from, request));
   }
 
@@ -147,44 +153,51 @@ export class DiskHistoryCheck implements DiskHistory {
     const correctsClock = isOutdated && behindMs > MAX_BEHIND_MS && !this.#hasCorrectedClock;
     const nowStamp = stampFromWallMs(history.wallMs);
     const below = correctsClock ? nowStamp - MAX_BEHIND_MS * HYBRID_CLOCK_STAMPS_PER_MS : 0;
-    const late = this.#ownHints().filter(({ stamp }) => stamp < Math.max(history.horizon, below));
-    if (late.length === 0) return true;
-    const byAge = groupBy(late, this.#ageTestOf(peer, history, verdict));
+    const lateBelow = Math.max(history.horizon, below);
+    const own = this.#ownHints();
+    if (own.every(({ stamp }) => stamp >= lateBelow)) return true;
+    const byAge = groupBy(own, this.#ageTestOf(peer, history, verdict));
+    const lateKeys = [...groupBy((byAge.get('new') ?? []).map(decodedHint), keyTextOf).values()].filter((ofKey) =>
+      ofKey.some(({ hint }) => hint.stamp < lateBelow),
+    );
     const startStamp = stampFromWallMs(Math.max(history.wallMs - (clock.monotonicMs() - this.#startedMs), 0));
     const rankOf = (stamp: number): number => {
+      if (stamp >= lateBelow) return stamp;
       const corrected = stamp + Math.round(Math.max(behindMs, 0) * HYBRID_CLOCK_STAMPS_PER_MS);
       // The clock of an earlier boot may have had another error. Its writes precede this start.
       return Math.max(Math.min(corrected >= history.horizon ? corrected : startStamp, nowStamp), history.horizon);
     };
     const unknown = (byAge.get('unknown') ?? []).filter(({ stamp }) => stamp < history.horizon);
-    if (!this.#restamp(byAge.get('new') ?? [], rankOf, Math.max(nowStamp, history.horizon))) return false;
+    if (!this.#restamp(lateKeys, rankOf, Math.max(nowStamp, history.horizon))) return false;
     this.#hasCorrectedClock ||= correctsClock;
     await this.#saveAsLost(unknown);
     return this.#deps.leaders().replaceHints(unknown, []);
   }
 
   #ageTestOf(peer: number, history: DiskHistoryReply, verdict: DiskVerdict): (hint: Hint) => HintAge {
-    const { node, ownBoots, progress, start } = this.#deps;
+    const { isolation, node, ownBoots, progress, start } = this.#deps;
     const shared = ownBoots.all.findLastIndex((own) => history.boots.some((boot) => isSameBoot(boot, own)));
     const later = new Set(ownBoots.all.slice(shared + 1).map(({ bootId }) => bootId));
     const reported = progress.reportedTo(peer);
     const wasOpen = verdict === 'reverted-with-memory' && history.progress?.connection === reported?.connection;
     return ({ id, stamp }) => {
       if (this.#restampsAll) return 'new';
+      const isUnshared = isolation.includes(id.boot) || this.#restampsShared;
       if (id.boot !== start.bootId) {
         if (!later.has(id.boot)) return 'old';
+        if (!isUnshared) return 'unknown';
         // Without a shared boot, the peer has forgotten where the histories part.
         return shared >= 0 ? 'new' : history.boots.length > 0 ? 'unknown' : 'old';
       }
-      if (later.has(id.boot) || (wasOpen && stamp >= (reported?.closedAtStamp ?? 0))) return 'new';
+      if ((isUnshared && later.has(id.boot)) || (wasOpen && stamp >= progress.allClosedAtStamp)) return 'new';
       // A refused batch can bring back a hint that was delivered.
       return verdict === 'current' && node.engine.refusedBatches > 0 ? 'old' : 'unknown';
     };
   }
 
-  /** `highest` is an upper bound on the ranks. Returns false if the disk refused the new hints. */
-  #restamp(hints: readonly Hint[], rankOf: (stamp: number) => number, highest: number): boolean {
-    if (hints.length === 0) return true;
+  /** `highest` is an upper bound on the corrected ranks. Returns false if the disk refused the new hints. */
+  #restamp(byKey: readonly DecodedHint[][], rankOf: (stamp: number) => number, highest: number): boolean {
+    if (byKey.length === 0) return true;
     const { node, probe, random } = this.#deps;
     const { identity, stamps } = node;
     const seen = { highest: Math.max(highest, stamps.highest) };
@@ -195,8 +208,7 @@ export class DiskHistoryCheck implements DiskHistory {
     const actor = actorIdForHintedHandoffWrites(identity.actor);
     // New ids keep a late confirmation of an old hint from counting for its replacement.
     const boot = random.uint32();
-    const byKey = groupBy(hints.map(decodedHint), ({ key }) => keyBytesToString(key, 0, key.length));
-    const added = [...byKey.values()].map((ofKey, index): Hint => {
+    const added = byKey.map((ofKey, index): Hint => {
       const { hint, key } = ofKey[0] as DecodedHint;
       const firstStamp = ofKey.reduce((lowest, one) => Math.min(lowest, one.hint.stamp), hint.stamp);
       const records = ofKey.map(({ record }) => record);
@@ -207,7 +219,8 @@ export class DiskHistoryCheck implements DiskHistory {
       return { id, partition: hint.partition, stamp, changes: changes.written.slice() };
     });
     probe.reached('hints: restamped');
-    return this.#deps.leaders().replaceHints(hints, added);
+    const removed = byKey.flat().map(({ hint }) => hint);
+    return this.#deps.leaders().replaceHints(removed, added);
   }
 
   #saveAsLost(hints: readonly Hint[]): Promise<void> {
@@ -227,6 +240,10 @@ interface DecodedHint {
   /** The engine key, with its prefix. */
   readonly key: Uint8Array;
   readonly record: TorcRecord;
+}
+
+function keyTextOf({ key }: DecodedHint): string {
+  return keyBytesToString(key, 0, key.length);
 }
 
 function decodedHint(hint: Hint): DecodedHint {

@@ -54,6 +54,11 @@ export class LogProgressExchange {
     return this.#reported.get(peer);
   }
 
+  /** The stamp since which no checked connection has been open, or `Infinity` while one is. */
+  get allClosedAtStamp(): number {
+    return Math.max(0, ...Array.from(this.#reported.values(), ({ closedAtStamp }) => closedAtStamp));
+  }
+
   /** Starts the reports on a new connection. Call it once the peer's evidence, which they replace, has been checked. */
   resume(peer: number): void {
     const { connection = 0, frame = 0 } = this.#reported.get(peer) ?? {};

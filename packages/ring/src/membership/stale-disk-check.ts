@@ -21,6 +21,7 @@ import { MARKER_FILE_PLACEHOLDER_CONTENT } from './cluster-files.ts';
 import type { ReplyBody } from '../peers/peer-request.ts';
 import type { ReplicaStateChangeRequester } from './replica-state-change-requester.ts';
 import type { FalseRingCheck } from './false-ring.ts';
+import type { Isolation } from './isolation.ts';
 import type { PeerBootIds } from './peer-boot-ids.ts';
 import type { OwnBootHistory } from './own-boot-history.ts';
 import { isSameBoot } from './boot-list.ts';
@@ -71,6 +72,7 @@ export interface StaleDiskCheckDeps extends PickNodeDependencies<'clock' | 'ring
   readonly peerBoots: PeerBootIds;
   readonly ownBoots: OwnBootHistory;
   readonly history: DiskHistory;
+  readonly isolation: Isolation;
   readonly requests: ReplicaStateChangeRequester;
   /** See `lost-writes/fork-reporter.ts`. */
   readonly forks: { report(suspects: readonly number[]): void; send(): Promise<void> };
@@ -178,7 +180,7 @@ export class StaleDiskCheck {
       if (this.#isClosed || typeof reply === 'string') return;
       // A `disk-full` reply means that the peer has no objection to this node's disk, but has no space to record this
       // node's boot. Count the peer as having accepted the handshake. The handshake is retried in the background.
-      if (reply.kind === 'refused' && reply.code === 'disk-full') recoveryStatus.onAccepted(actor);
+      if (reply.kind === 'refused' && reply.code === 'disk-full') this.#onAccepted(actor);
       if (reply.kind !== 'greeted') return;
       this.#epoch = Math.max(this.#epoch, reply.epoch);
       const { knows } = reply;
@@ -190,8 +192,8 @@ export class StaleDiskCheck {
         if (isFirst && listener !== undefined) await listener.onFirstAccepted(node);
         if (this.#isClosed) return;
         if (isConfirmed) await ownBoots.markAccepted();
+        this.#onAccepted(actor);
         if (this.#connectionCounts.get(actor) === reached) this.#greeted.add(actor);
-        recoveryStatus.onAccepted(actor);
         return this.#deps.falseRing.onAccepted(actor);
       }
       if (this.#isForeign(knows) && this.#acceptedBy.has(actor)) return this.#stopSuperseded(actor);
@@ -215,6 +217,11 @@ export class StaleDiskCheck {
       }
       after = knows;
     }
+  }
+
+  #onAccepted(actor: number): void {
+    this.#deps.isolation.end();
+    this.#deps.recoveryStatus.onAccepted(actor);
   }
 
   /** Returns whether the greeting may follow. */
@@ -294,6 +301,8 @@ export class StaleDiskCheck {
     if (!this.#isLossRecorded || this.#isClosed || !this.#deps.skipLostStamps() || !this.#deps.markReplicasEmpty())
       return;
     if (!recordDataLoss(node.engine, ring.topology, ring.actor, node.wallMs()) || !forgetRestore(node.engine)) return;
+    // A cleared node counts as accepted by all peers.
+    this.#deps.isolation.end();
     for (const start of forgotten) await ownBoots.add(start);
     // Repeat the startup handshake with all peers. During the recovery above, a peer may have reported one more boot of
     // this node that is not recorded on this disk. The new handshake makes the peer report that boot again.

@@ -278,6 +278,7 @@ export class ReplicationHost {
   replaceHints(removed: readonly Hint[], added: readonly Hint[]): boolean {
     if (removed.length === 0) return true;
     this.#active()?.hints.replace(removed, added);
+    this.store.hinted.remerge();
     this.store.eraseForgottenHints();
     this.wake();
     return this.#active() !== undefined && this.store.commit();
@@ -570,7 +571,10 @@ export class ReplicationHost {
 
   #send(leadership: Leadership, sent: OutgoingMessage, nowMs: number): void {
     const { to, message } = sent;
-    const { peers, progress } = this.#deps;
+    const { peers, progress, recoveryStatus } = this.#deps;
+    // Until the peer has checked this disk, a hint may still be restamped, so it must have no other copy.
+    if (message.type === 'hints' && message.keep.length + message.give.length > 0 && !recoveryStatus.isAcceptedBy(to))
+      return;
     // Drop the append if the replication stream to this peer has ended, as it does when an earlier append did not fit
     // the send queue. A smaller append might still fit, but the peer would then see a gap in the stream.
     if (message.type === 'append' && this.#pendingStreams.has(to)) return;

@@ -92,7 +92,9 @@ export class LeaderlessService {
     const keys = merged.addList(request.body);
     this.#host.localReader.read(keys, merged, (hasCompleteReplica) => {
       const showsHints = request.level === STAND_IN_FETCH.level && this.#host.hints() !== undefined;
-      const shown = hasCompleteReplica || showsHints ? [...keys, ...merged.markKeys] : [];
+      // The peer could copy a write that may still be restamped into a hint of its own.
+      const mayShow = this.#deps.store.hinted.count === 0 || this.#deps.recoveryStatus.isAcceptedBy(request.node);
+      const shown = mayShow && (hasCompleteReplica || showsHints) ? [...keys, ...merged.markKeys] : [];
       const reply = encodeChangeList(shown, (key) => merged.get(key));
       request.kind = 'fetched';
       request.answer(reply.length <= REPLICATION_LIMITS.changesBytes ? ByteRange.of(reply) : undefined);

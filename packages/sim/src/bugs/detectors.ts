@@ -261,8 +261,8 @@ const resurrectionRun: BugDetector = {
     ).run(),
 };
 
-function outdatedDisk(name: string, scenario: keyof OutdatedDiskRun): BugDetector {
-  return { name, cost: 5, run: (seed, planted) => new OutdatedDiskRun(seed, planted)[scenario]() };
+function outdatedDisk(name: string, scenario: keyof OutdatedDiskRun, size = 3): BugDetector {
+  return { name, cost: 5, run: (seed, planted) => new OutdatedDiskRun(seed, planted, size)[scenario]() };
 }
 
 function contended(
@@ -436,6 +436,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'hint-below-horizon-merged': resurrectionRun,
   'reverted-hints-keep-stamps': outdatedDisk('a reverted machine: its new writes survive', 'revertMachine'),
   'delivered-hints-restamped': outdatedDisk('a reverted machine: deletes hold', 'revertMachine'),
+  'shared-hints-restamped': outdatedDisk('a hint with two holders takes effect once', 'shareHint', 5),
   'running-snapshot-trusted': outdatedDisk('a snapshot beside a running peer: no loss', 'restoreBesideWitness'),
   'committed-tail-overwritten': outdatedDisk('a snapshot has lost writes: they are saved', 'restoreWithoutWitness'),
   'forked-positions-trusted': outdatedDisk('a fork without a loss: replicas become equal', 'forkWithoutLoss'),

@@ -29,14 +29,17 @@ export class OutdatedDiskRun {
   readonly #third: SimMember;
   #db = LWW_DB;
 
-  constructor(seed: number, planted: readonly PlantedBug[] = []) {
+  constructor(seed: number, planted: readonly PlantedBug[] = [], size = 3) {
     const random = new SimRandom(seed).fork('outdated disk');
-    const members = [1, 2, 3].map((n) => ({ id: `n${n}`, host: `h${n}`, rack: `r${n}`, dc: 'd' }));
+    const members = [1, 2, 3, 4, 5].slice(0, size).map((n) => ({ id: `n${n}`, host: `h${n}`, rack: `r${n}`, dc: 'd' }));
     this.#seed = seed;
     this.#world = new ClusterWorld({
       random,
       probe: new SimCoverageAndFaultProbe({ random: random.fork('probe'), cruelty: 0, planted }),
-      topology: topologyOfPlan({ format: 1, shape: { members, partitionBits: 1, copies: [{ dc: 'd', copies: 3 }] } }),
+      topology: topologyOfPlan({
+        format: 1,
+        shape: { members, partitionBits: 1, copies: [{ dc: 'd', copies: size }] },
+      }),
       hintPolicy: { tombstoneGraceMs: 0 },
       reportViolation: (what) => this.#violations.push(what),
     });
@@ -46,8 +49,8 @@ export class OutdatedDiskRun {
 
   /**
    * A machine returns with an old disk and an old clock, and accepts writes before it reaches a peer. The bits of the
-   * seed choose the database, whether the original restarted after the copy, and whether the copy restarts in
-   * isolation.
+   * seed choose the database, whether the original restarted after the copy, whether the copy restarts in
+   * isolation, and whether it writes under a corrected clock too, and loses power after the restamping.
    */
   async revertMachine(): Promise<readonly string[]> {
     const [world, reverted, witness] = [this.#world, this.#reverted, this.#witness];
@@ -77,10 +80,49 @@ export class OutdatedDiskRun {
     await this.#write(reverted, 'removed', undefined, 'one');
     if ((this.#seed & 2) === 0) await this.#restart(reverted);
     await this.#write(reverted, 'b', 'last', 'one');
+    if ((this.#seed & 8) !== 0) {
+      await this.#write(reverted, 'c', 'under the old clock', 'one');
+      reverted.clock.jumpWall(witness.clock.wallMs() - reverted.clock.wallMs());
+      await this.#write(reverted, 'c', undefined, 'one');
+    }
     cut.heal();
+    if ((this.#seed & 8) !== 0) await this.#crashAfterRestamping();
     await this.#converge();
-    const expected = { a: 'second', b: 'last', removed: '', deleted: '' };
+    const expected = { a: 'second', b: 'last', c: '', removed: '', deleted: '' };
     for (const [key, value] of Object.entries(expected)) await this.#expect(key, value);
+    this.#expectNoReport();
+    return this.#violations;
+  }
+
+  /**
+   * In a ring of five, a copy with a slow clock shares a hint with a member that cannot tell that it is outdated. The
+   * bits of the seed choose whether the copy then restarts, and whether the write is delivered and deleted before the
+   * copy meets the others.
+   */
+  async shareHint(): Promise<readonly string[]> {
+    const [world, reverted, holder] = [this.#world, this.#reverted, this.#third];
+    const deletes = (this.#seed & 2) !== 0;
+    this.#db = SIBLING_VALUES_DB;
+    await this.#loseWrites(true);
+    const minority = world.network.isolate([reverted.host, holder.host]);
+    reverted.clock.jumpWall(-20_000);
+    await world.settle(Promise.all([reverted.start(), holder.start()]));
+    await world.pass(3000);
+    await this.#write(reverted, 'shared', 'once', 'quorum');
+    if (holder.running.leaders.hintCount !== 1) this.#violations.push('the hint has no second holder');
+    const cut = world.network.isolate([reverted.host]);
+    if ((this.#seed & 1) !== 0) await this.#restart(reverted);
+    minority.heal();
+    await world.pass(HORIZON_MS);
+    await this.#expect('shared', 'once');
+    if (deletes) await this.#write(this.#witness, 'shared', undefined, 'strict');
+    // The holder knows the hint's boot, so only the others could take it for new.
+    holder.crash('process');
+    cut.heal();
+    await world.pass(3000);
+    await world.settle(holder.start());
+    await this.#converge();
+    await this.#expect('shared', deletes ? '' : 'once');
     this.#expectNoReport();
     return this.#violations;
   }
@@ -160,6 +202,15 @@ export class OutdatedDiskRun {
     for (const key of KEYS) await this.#expect(key, 'written later');
     this.#expectNoReport();
     return this.#violations;
+  }
+
+  async #crashAfterRestamping(): Promise<void> {
+    const [world, reverted] = [this.#world, this.#reverted];
+    await world.until(() => world.probe.counts.has('hints: restamped'), { stepMs: 0.1 });
+    for (const { record } of reverted.running.leaders.store.hinted.records())
+      if (record.siblings.length > 1) this.#violations.push('the hints of a key show a restamped write twice');
+    reverted.crash('dropped');
+    await world.settle(reverted.start());
   }
 
   /** Raises the terms of the majority that `partner` forms with the reverted member. */

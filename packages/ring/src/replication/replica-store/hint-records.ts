@@ -140,6 +140,18 @@ export class HintRecords {
     this.#setLiveBytes(ofKey, 0);
   }
 
+  /** Removes the writes of forgotten hints from the merged records. A restamped write would appear there twice. */
+  remerge(): void {
+    const begun = new Set<HintedKey>();
+    for (const { hint, ofKey } of this.#byId.values()) {
+      const reader = new ChangeListReader(hint.changes);
+      reader.next();
+      if (begun.has(ofKey)) mergeInto(ofKey, hint.changes, reader.keyEnd);
+      else [ofKey.bytes, ofKey.start] = [hint.changes, reader.keyEnd];
+      begun.add(ofKey);
+    }
+  }
+
   /** Erases the places that have not been reused for a whole interval. */
   tick(nowMs: number): void {
     if (this.#forgotten.length === 0 || nowMs - this.#erasedMs < ERASE_INTERVAL_MS) return;
