@@ -278,7 +278,7 @@ export class Leadership {
     const stalledMs = this.#context.timeouts.tick(nowMs, sleptMs);
     this.#leader.tick(stalledMs);
     this.#elections.tick(stalledMs);
-    if (!this.hints.isEmpty) this.hints.tick();
+    this.hints.tick();
     this.#context.outbox.repeatAcks(nowMs);
     this.#backlogs.tick();
   }

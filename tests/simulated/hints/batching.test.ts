@@ -1,18 +1,17 @@
 /** Tests the cost of writes at level `one` on a healthy ring, and what other commands see of them. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import { HINT_BATCH_INTERVAL_MS, HintedHandoff } from '@torc/cluster/hints/hinted-handoff';
+import { HintedHandoff } from '@torc/cluster/hints/hinted-handoff';
 import { Leader } from '@torc/cluster/replication/leader/leader';
 import { REPLICATION_STATE_BUCKET, ReplicationStateRecords } from '@torc/ring/replication/replica-store/state-records';
 import { SimRing } from '@torc/testkit/sim-ring';
 
 /** Messages take 1 ms, and disks take no time. */
 const HOP_MS = 1;
+const TICK_MS = 10;
 
 async function start(through: 'leader' | 'follower') {
-  // Appends are otherwise deferred only after a quarter of a second of load.
-  const always = ['append-deferred'];
-  const ring = await SimRing.start({ partitionBits: 0, partitionsPerMember: 0, hasFixedLatency: true, always });
+  const ring = await SimRing.start({ partitionBits: 0, partitionsPerMember: 0, hasFixedLatency: true });
   const leader = ring.leader('k') ?? '';
   const [follower = '', other = ''] = ring.replicas('k').filter((id) => id !== leader);
   const holder = through === 'leader' ? leader : follower;
@@ -36,9 +35,20 @@ for (const through of ['leader', 'follower'] as const) {
     // A deferred append does not count, because it stays in the send queue until another message follows.
     const { mock } = t.mock.method(ring.node(holder).peers, 'send');
     await write(300);
-    assert.ok(mock.callCount() > 0 && mock.callCount() <= 300 / 4, `${mock.callCount()} messages`);
-    await ring.world.pass(HINT_BATCH_INTERVAL_MS + 2 * HOP_MS + 10);
+    assert.ok(mock.callCount() > 0 && mock.callCount() <= 300 / 10, `${mock.callCount()} messages`);
+    await ring.world.pass(TICK_MS + 2 * HOP_MS + 10);
     assert.deepEqual([ring.storedValues(other, 'k'), ring.node(holder).leaders.hintCount], [['299'], 0]);
+  });
+
+  it(`the first write after a pause through a ${through} is sent at once`, async () => {
+    const { ring, other, send, write } = await start(through);
+    await write(100);
+    for (let n = 0; n < 5; n += 1) {
+      await ring.world.pass(3 * TICK_MS + 1);
+      await send(`SET k v${n}`);
+      await ring.world.pass(2.5 * HOP_MS);
+      assert.deepEqual(ring.storedValues(other, 'k'), [`v${n}`]);
+    }
   });
 
   it(`a read through the leader does not wait for the batch of a ${through}`, async () => {
@@ -109,7 +119,7 @@ it("a read through another node makes the leader send a hint's deferred append",
   await read('GET k');
   await write(50);
   const { mock } = t.mock.method(Leader.prototype, 'sendDeferred');
-  t.mock.method(HintedHandoff.prototype, 'endBatchInterval', () => {});
+  t.mock.method(HintedHandoff.prototype, 'tick', () => {});
   await write(20);
   await send('SET k last');
   assert.deepEqual(await read('GET k'), ['last']);

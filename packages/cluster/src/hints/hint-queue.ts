@@ -17,16 +17,60 @@ export interface HeldHint {
   probeCount: number;
   /** The last term in which this node, as the leader, has put the write into its log. */
   appendedIn: LeaderState | undefined;
+  /** The log position at which the leader has committed the write. */
+  committedAt: LogPosition | undefined;
+  list: HintList | undefined;
+  previous: HeldHint | undefined;
+  next: HeldHint | undefined;
+}
+
+/** Hints in the order of their addition. They are linked, because a `Set` would allocate (see `ChainedTable`). */
+class HintList {
+  first: HeldHint | undefined;
+  size = 0;
+  #last: HeldHint | undefined;
+
+  add(held: HeldHint): void {
+    held.list = this;
+    held.previous = this.#last;
+    held.next = undefined;
+    if (this.#last === undefined) this.first = held;
+    else this.#last.next = held;
+    this.#last = held;
+    this.size += 1;
+  }
+
+  delete(held: HeldHint): void {
+    assert(held.list === this, 'a hint is removed from its own list');
+    const { previous, next } = held;
+    if (previous === undefined) this.first = next;
+    else previous.next = next;
+    if (next === undefined) this.#last = previous;
+    else next.previous = previous;
+    held.list = undefined;
+    held.previous = undefined;
+    held.next = undefined;
+    this.size -= 1;
+  }
+
+  /** The current hint may be deleted meanwhile. Deleting the one after it ends the iteration. */
+  *[Symbol.iterator](): Generator<HeldHint> {
+    for (let held = this.first; held?.list === this; ) {
+      const { next } = held;
+      yield held;
+      held = next;
+    }
+  }
 }
 
 export class HintQueue {
   /** The hints that are not committed yet, oldest first. */
-  readonly open: Set<HeldHint> = new Set();
+  readonly open: HintList = new HintList();
   /**
    * Hints that the leader has committed, each with its log position. A hint is kept until the local replica reaches
    * that position, so that local reads do not miss the write.
    */
-  readonly taken: Map<HeldHint, LogPosition> = new Map();
+  readonly taken: HintList = new HintList();
   /**
    * The leader that hints are sent to. `undefined` if this node has no replica of the partition and therefore does not
    * know its leader; hints then go to all replicas.
@@ -45,17 +89,12 @@ export class HintQueue {
   confirmedSerial = 0;
   /** Total size of the encoded writes in this queue's hints. */
   bytes = 0;
-  /** A new iterator would skip all deleted entries again, which makes draining a long queue quadratic. */
-  readonly #cursor = this.open.values();
-  #oldest: HeldHint | undefined;
   /** This node's last term with hints of this queue in its log, and the number of open hints there. */
   #appendedIn: LeaderState | undefined;
   #appendedCount = 0;
 
   get oldest(): HeldHint | undefined {
-    if (this.open.size === 0) return undefined;
-    if (this.#oldest === undefined || !this.open.has(this.#oldest)) this.#oldest = this.#cursor.next().value;
-    return this.#oldest;
+    return this.open.first;
   }
 
   /** Whether the log of this term of the local node has all open hints. */
@@ -64,7 +103,7 @@ export class HintQueue {
   }
 
   onAppended(held: HeldHint, state: LeaderState): void {
-    if (held.appendedIn === state || !this.open.has(held)) return;
+    if (held.appendedIn === state || held.list !== this.open) return;
     if (this.#appendedIn !== state) this.#appendedCount = 0;
     this.#appendedIn = state;
     held.appendedIn = state;
@@ -73,10 +112,12 @@ export class HintQueue {
 
   /** Returns false if the hint was confirmed before. */
   onCommitted(held: HeldHint, at: LogPosition): boolean {
-    if (!this.open.delete(held)) return false;
+    if (held.list !== this.open) return false;
+    this.open.delete(held);
     if (held.appendedIn !== undefined && held.appendedIn === this.#appendedIn) this.#appendedCount -= 1;
     assert(this.#appendedCount <= this.open.size, 'only open hints count as appended');
-    this.taken.set(held, at);
+    held.committedAt = at;
+    this.taken.add(held);
     this.confirmedCount += 1;
     this.confirmedSerial = Math.max(this.confirmedSerial, held.serial);
     return true;

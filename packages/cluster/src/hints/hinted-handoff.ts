@@ -8,8 +8,8 @@
  *    position, so that local reads never miss the write.
  * 3. A coordinator that leads the partition appends the write to its log at once. It still holds the hint until the
  *    commit, because the next leader may undo the entry.
- * 4. New hints are delivered in batches. One that follows a pause starts a batch interval, and those that arrive during
- *    the interval wait for its end, unless they fill a batch or a command waits for them.
+ * 4. New hints are delivered in batches, because each delivery costs a sync on all replicas. One that follows a pause
+ *    is sent at once. Later ones wait for the next tick, unless they fill a batch or a command waits for them.
  * 5. Each node announces a lower bound on the timestamps of its hints, and rejects a peer's hint below that bound.
  * 6. A command may be both forwarded to a leader and stored as a hint. The client then gets the reply for the hint,
  *    even if the leader replies later.
@@ -33,9 +33,6 @@ import type { ReplicationProtocolContext } from '../replication/protocol-context
 import { RequestIdMap } from '../replication/request-id-map.ts';
 import { HintMerger } from './hint-merger.ts';
 import { type HeldHint, HintQueue } from './hint-queue.ts';
-
-/** The longest time for which a new hint waits for others. Each delivery costs a sync on all replicas. */
-export const HINT_BATCH_INTERVAL_MS = 3;
 
 /** The estimated size of a message at which its fixed costs no longer matter. */
 const FULL_BATCH_BYTES = 64 * 1024;
@@ -89,7 +86,7 @@ export class HintedHandoff {
   #announcedAtStamp: number;
   #serial = 0;
   #newestMs: number = Number.NEGATIVE_INFINITY;
-  /** The state of the batch interval (rule 4). It is `awaited` for its remainder once a command has needed a hint. */
+  /** The state of the time until the next tick (rule 4). It is `awaited` once a command has needed a hint. */
   #interval: 'none' | 'collecting' | 'awaited' = 'none';
   /** The estimated size of the hints that were stored since the last delivery pass. */
   #newBytes = 0;
@@ -177,8 +174,7 @@ export class HintedHandoff {
 
   get held(): PartitionHintStats[] {
     return [...this.#queues].flatMap(([partition, { open, taken, bytes }]) => {
-      const [[oldestOpen], [oldestTaken]] = [open, taken.keys()];
-      const oldestMs = Math.max(this.#ageMs(oldestOpen), this.#ageMs(oldestTaken));
+      const oldestMs = Math.max(this.#ageMs(open.first), this.#ageMs(taken.first));
       return open.size + taken.size === 0 ? [] : [{ partition, count: open.size + taken.size, bytes, oldestMs }];
     });
   }
@@ -226,17 +222,21 @@ export class HintedHandoff {
     if (this.#queues.size === 0) return false;
     const isBlocked = !this.areDelivered(partition, serial) && !this.areInLog(partition);
     // Replies wait for whole log batches, so any command may depend on a deferred append.
-    if ((isBlocked || this.#hasDeferredAppends) && this.#interval === 'collecting') {
-      this.#interval = 'awaited';
-      this.#sendDeferredAppends();
-      this.#context.flushSoon();
-    }
+    if (isBlocked || this.#hasDeferredAppends) this.expedite();
     return isBlocked;
+  }
+
+  /** Stops batching until the next tick, because a command waits for hints. */
+  expedite(): void {
+    if (this.#interval !== 'collecting') return;
+    this.#interval = 'awaited';
+    this.#sendDeferredAppends();
+    this.#context.flushSoon();
   }
 
   of(partition: number): Hint[] {
     const queue = this.#queues.get(partition);
-    return queue === undefined ? [] : [...queue.taken.keys(), ...queue.open].map(({ hint }) => hint);
+    return queue === undefined ? [] : [...queue.taken, ...queue.open].map(({ hint }) => hint);
   }
 
   /**
@@ -273,20 +273,21 @@ export class HintedHandoff {
    * the hint with its partition number updated.
    */
   regroup(placed: (hint: Hint) => Hint): void {
-    const taken = new Map([...this.#queues.values()].flatMap((queue) => [...queue.taken]));
     this.#queues.clear();
     this.#due.clear();
     this.#merger.discardQueued();
-    for (const held of [...this.#held.values()].sort((a, b) => a.serial - b.serial)) {
+    for (const held of this.#held.values().sort((a, b) => a.serial - b.serial)) {
       held.appendedIn = undefined;
       if (!this.#context.flaws.hintsNotRegrouped) held.hint = placed(held.hint);
-      const [queue, at] = [this.#queueFor(held.hint), taken.get(held)];
-      if (at === undefined) queue.open.add(held);
-      else queue.taken.set(held, at);
+      const { open, taken } = this.#queueFor(held.hint);
+      (held.committedAt === undefined ? open : taken).add(held);
     }
   }
 
   tick(): void {
+    this.#interval = 'none';
+    this.#sendDeferredAppends();
+    if (this.isEmpty) return;
     for (const partition of this.#queues.keys()) this.#due.add(partition);
     this.deliver();
   }
@@ -299,17 +300,10 @@ export class HintedHandoff {
     const isCollecting = this.#interval === 'collecting' && this.#newBytes < FULL_BATCH_BYTES;
     if (this.#due.size > 0 && !isCollecting) {
       this.#deliverDue();
-      if (this.#newBytes > 0 && this.#interval === 'none' && this.#context.startHintBatchTimer())
-        this.#interval = 'collecting';
+      if (this.#newBytes > 0 && this.#interval === 'none' && this.#context.batchesHints) this.#interval = 'collecting';
       this.#newBytes = 0;
     }
     this.#merger.mergeQueued();
-  }
-
-  /** Call when the timer of `startHintBatchTimer` expires, and then end the turn as usual. */
-  endBatchInterval(): void {
-    this.#interval = 'none';
-    this.#sendDeferredAppends();
   }
 
   #sendDeferredAppends(): void {
@@ -422,7 +416,17 @@ export class HintedHandoff {
   #enqueue(hint: Hint, ageMs: number): void {
     this.#serial += 1;
     const sinceMs = this.#context.nowMs - ageMs;
-    const held: HeldHint = { hint, serial: this.#serial, sinceMs, probeCount: 0, appendedIn: undefined };
+    const held: HeldHint = {
+      hint,
+      serial: this.#serial,
+      sinceMs,
+      probeCount: 0,
+      appendedIn: undefined,
+      committedAt: undefined,
+      list: undefined,
+      previous: undefined,
+      next: undefined,
+    };
     this.#held.set(hint.id, held);
     this.#queueFor(hint).open.add(held);
   }
@@ -445,8 +449,8 @@ export class HintedHandoff {
     if (taken.size === 0) return;
     const copy = replicas.get(partition)?.copy;
     const reached = copy && logPositionOf(copy);
-    for (const [held, at] of taken) {
-      if (reached !== undefined && comparePositions(reached, at) < 0 && !flaws.hintsLetGoEarly) return;
+    for (let held = taken.first; held?.committedAt !== undefined; held = taken.first) {
+      if (reached !== undefined && comparePositions(reached, held.committedAt) < 0 && !flaws.hintsLetGoEarly) return;
       this.#forget(queue, held);
     }
   }

@@ -129,11 +129,8 @@ export interface ReplicationProtocolDeps {
   readonly flushSoon?: () => void;
   /** Runs the merge of a hint, or returns false if this turn has no time left. `HintedHandoff.deliver` retries. */
   readonly attemptMerge?: (merge: () => void) => boolean;
-  /**
-   * Has `HintedHandoff.endBatchInterval` called after `HINT_BATCH_INTERVAL_MS`, and returns true. Default: hints are
-   * delivered in every turn.
-   */
-  readonly startHintBatchTimer?: () => boolean;
+  /** Whether new hints may wait for the next tick. Default: they are delivered in every turn. */
+  readonly batchesHints?: boolean;
   /** Tracks which nodes, including this one, have warned that their event loop will stall. */
   readonly busy?: StallWarningTracker;
 }
@@ -182,7 +179,7 @@ export class ReplicationProtocolContext {
   readonly wake: () => void;
   readonly flushSoon: () => void;
   readonly attemptMerge: (merge: () => void) => boolean;
-  readonly startHintBatchTimer: () => boolean;
+  readonly batchesHints: boolean;
   readonly busy: StallWarningTracker;
   /**
    * The reasons why each node should not lead (`Ack.condition` bits), including this node. Nodes with none are omitted.
@@ -249,7 +246,7 @@ export class ReplicationProtocolContext {
     this.wake = deps.wake ?? (() => {});
     this.flushSoon = deps.flushSoon ?? (() => {});
     this.attemptMerge = deps.attemptMerge ?? ((merge) => atOnce('hints', merge));
-    this.startHintBatchTimer = deps.startHintBatchTimer ?? (() => false);
+    this.batchesHints = deps.batchesHints ?? false;
     this.busy = deps.busy ?? new StallWarningTracker();
     this.node = node;
     this.boot = boot;

@@ -1,46 +1,47 @@
-/** A map whose keys are request ids. It builds no strings, and relies on the ids coming from few runs of nodes. */
+/** A map whose keys are request ids. It builds no strings. */
+import { type ChainedEntry, ChainedTable } from '@torc/base/chained-table';
 import type { RequestId } from './messages.ts';
 
-interface Origin<Value> {
-  readonly node: number;
-  readonly boot: number;
-  /** Never empty. */
-  readonly byCount: Map<number, Value>;
+interface Entry<Value> extends ChainedEntry<Entry<Value>> {
+  readonly id: RequestId;
+  value: Value;
 }
 
 export class RequestIdMap<Value> {
-  #origins: Origin<Value>[] = [];
-  #size = 0;
+  readonly #table = new ChainedTable<Entry<Value>>();
 
   get size(): number {
-    return this.#size;
+    return this.#table.size;
   }
 
   get(id: RequestId): Value | undefined {
-    return this.#originOf(id)?.byCount.get(id.count);
+    return this.#find(id)?.value;
   }
 
   set(id: RequestId, value: Value): void {
-    let origin = this.#originOf(id);
-    if (origin === undefined) this.#origins.push((origin = { node: id.node, boot: id.boot, byCount: new Map() }));
-    const before = origin.byCount.size;
-    this.#size += origin.byCount.set(id.count, value).size - before;
+    const entry = this.#find(id);
+    if (entry === undefined) this.#table.add({ hash: hashOf(id), next: undefined, id, value });
+    else entry.value = value;
   }
 
   delete(id: RequestId): void {
-    const origin = this.#originOf(id);
-    if (origin?.byCount.delete(id.count) !== true) return;
-    this.#size -= 1;
-    if (origin.byCount.size === 0) this.#origins = this.#origins.filter((other) => other !== origin);
+    const entry = this.#find(id);
+    if (entry !== undefined) this.#table.delete(entry);
   }
 
-  /** The order is that of insertion only among the ids of one run of a node. */
-  *values(): Generator<Value> {
-    for (const { byCount } of this.#origins) yield* byCount.values();
+  /** Returns the values in no particular order. */
+  values(): Value[] {
+    return this.#table.entries().map(({ value }) => value);
   }
 
-  #originOf({ node, boot }: RequestId): Origin<Value> | undefined {
-    for (const origin of this.#origins) if (origin.boot === boot && origin.node === node) return origin;
+  #find(id: RequestId): Entry<Value> | undefined {
+    for (let entry = this.#table.chainOf(hashOf(id)); entry !== undefined; entry = entry.next)
+      if (entry.id.count === id.count && entry.id.node === id.node && entry.id.boot === id.boot) return entry;
     return undefined;
   }
+}
+
+/** The result has 30 bits, so that V8 stores it without a box. */
+function hashOf({ node, boot, count }: RequestId): number {
+  return (count ^ (node << 20) ^ (boot << 12)) & 0x3fff_ffff;
 }

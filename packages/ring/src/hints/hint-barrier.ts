@@ -103,6 +103,7 @@ export class HintBarrier {
     if (leadership === undefined) return hintCount === 0 ? [] : ALL_SLOTS;
     const { hints } = leadership;
     const waiting = [...hints.partitions].filter((one) => !hints.areDelivered(one, serial)).sort((a, b) => a - b);
+    if (waiting.length > 0) hints.expedite();
     const ranges: [number, number][] = [];
     for (const db of waiting.length === 0 ? [] : partitions.databases) {
       for (const partition of waiting.filter((one) => partitions.spans(one, db))) {

@@ -96,7 +96,8 @@ export class LeaderlessRecordOverlay implements WriteBufferingRecordAccess {
     const record = this.#deps.maker.make(write);
     written.stamp ||= sentStamp || this.lastStamp;
     written.changes.push(encodeChange(key, record));
-    this.#merged.add(key, record);
+    if (context === undefined && sentStamp === 0) this.#merged.replace(key, record);
+    else this.#merged.add(key, record);
   }
 
   requireSizes(keyBytes: number, valueBytes: number, storedBytes = 0): void {

@@ -43,6 +43,11 @@ export class MergedReplicaAndHintRecords {
     this.#records.set(key, known === undefined ? record : mergeRecords(known, record));
   }
 
+  /** Like `add`, for a client's record that supersedes the result of `get`. */
+  replace(key: EngineKey, record: TorcRecord): void {
+    this.#records.set(key, record);
+  }
+
   /**
    * Merges the records of an encoded list of changes into this collection, and returns all keys in the list. Throws a
    * `CodecError` if the list is malformed.

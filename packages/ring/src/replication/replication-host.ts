@@ -24,7 +24,6 @@ import {
 import type { ReplicationNoticeToLocalNode, OutgoingMessage } from '@torc/cluster/replication/outbox';
 import type { Hint } from '@torc/cluster/replication/messages';
 import type { Renumbering } from '@torc/cluster/replication/partition-split';
-import { HINT_BATCH_INTERVAL_MS } from '@torc/cluster/hints/hinted-handoff';
 import { Leadership } from '@torc/cluster/leadership';
 import { EMPTY_REPLICATION_OVERVIEW, type ReplicationOverview } from '@torc/cluster/replication/overview';
 import type { NodeParts } from '@torc/node/node-parts';
@@ -377,7 +376,7 @@ export class ReplicationHost {
       wake: (): void => this.#ticker.wake(),
       flushSoon: (): void => this.wake(),
       attemptMerge: (merge: () => void): boolean => this.peerWork.attempt('merges', merge),
-      startHintBatchTimer: (): boolean => this.#startHintBatchTimer(),
+      batchesHints: true,
       mayFollow: this.#deps.mayFollow,
       onVoted: this.#deps.onVoted,
       onDropped: this.#deps.onDropped,
@@ -391,14 +390,6 @@ export class ReplicationHost {
       restartCount: this.#restarts,
     };
     return new Leadership(deps, this.store.hints);
-  }
-
-  #startHintBatchTimer(): true {
-    this.#deps.clock.setTimer(HINT_BATCH_INTERVAL_MS, () => {
-      this.#protocol.hints.endBatchInterval();
-      this.wake();
-    });
-    return true;
   }
 
   #restartLater(): void {

@@ -32,6 +32,7 @@ import { SubscriberInboxes } from './pubsub/inboxes.ts';
 import type { RespServerOptions } from './resp-server-options.ts';
 import { notifyClientsWhenDrained } from './ring/drain-redirector.ts';
 import { FormerMasterDisconnector } from './ring/former-master-disconnector.ts';
+import { LocalSyncWaits } from './ring/local-sync-waits.ts';
 import { REAL_TIMERS } from '../ports/real-timers.ts';
 
 /** How long shutdown waits for commands in progress. */
@@ -60,6 +61,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
   readonly socketQueues: KernelSocketQueues;
   readonly info: ServerInfo;
   readonly deferred: DeferredFlushes;
+  readonly localSyncs: LocalSyncWaits;
   readonly departureTimer: DepartureTimer;
   readonly scheduler: ConnectionScheduler;
   readonly #options: RespServerOptions;
@@ -78,6 +80,7 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
     this.node = node;
     this.clock = clock;
     this.deferred = new DeferredFlushes(clock);
+    this.localSyncs = new LocalSyncWaits(node.engine, clock);
     this.socketQueues = new KernelSocketQueues(clock);
     this.limits = options.limits;
     this.departureTimer = new DepartureTimer(clock);

@@ -9,7 +9,7 @@
  * 3. Only log entries are delayed. An entry is always sent at once to the node that forwarded its command, because the
  *    client may read the write from that node.
  * 4. Nothing is delayed while commands are waiting for more replicas than a majority.
- * 5. An append whose writes were all acknowledged as hints may be delayed for every follower.
+ * 5. An append whose writes were all acknowledged as hints may be delayed for every follower, at any load.
  */
 import type { ReplicationProtocolContext } from '../protocol-context.ts';
 import type { ReplicaSetCommitState } from './commits.ts';
@@ -47,8 +47,9 @@ export class AppendBatcher {
   readonly #streams = new Set<OutgoingStream>();
   #lastMs = Number.NEGATIVE_INFINITY;
   #meanGapMs = 0;
-  /** Replication messages to followers may be delayed for batching, but not before this time. */
+  /** The time from which the load counts as steady, if it continues. */
   #fromMs = 0;
+  #suspendedUntilMs = 0;
 
   constructor(context: ReplicationProtocolContext) {
     this.#context = context;
@@ -61,7 +62,8 @@ export class AppendBatcher {
   /** Sets `isUrgent` on each `pending` stream whose next append must be sent now instead of being deferred. */
   plan(pending: readonly OutgoingStream[], groups: readonly ReplicaSetCommitState[]): void {
     const { nowMs, outbox, ownStream, probe } = this.#context;
-    const mayDefer = this.#isSteady(nowMs) || probe.cruel('append-deferred');
+    const isWorthwhile = this.#isSteady(nowMs) || hasOnlyHints(ownStream.number, groups);
+    const mayDefer = (isWorthwhile && nowMs >= this.#suspendedUntilMs) || probe.cruel('append-deferred');
     for (const stream of pending) {
       const isLarge = stream.deferredBytes + stream.sizeBytes > MAX_DEFERRED_BYTES;
       // Do not defer an append that will carry a piggybacked acknowledgement.
@@ -79,7 +81,7 @@ export class AppendBatcher {
   #isSteady(nowMs: number): boolean {
     const gapMs = nowMs - this.#lastMs;
     this.#lastMs = nowMs;
-    if (gapMs > STEADY.gapMs) this.#fromMs = Math.max(this.#fromMs, nowMs + STEADY.forMs);
+    if (gapMs > STEADY.gapMs) this.#fromMs = nowMs + STEADY.forMs;
     else this.#meanGapMs += GAP_WEIGHT * (gapMs - this.#meanGapMs);
     return nowMs >= this.#fromMs && this.#meanGapMs <= STEADY.meanGapMs;
   }
@@ -99,9 +101,19 @@ export class AppendBatcher {
    * majority, because delaying any follower would delay that command.
    */
   suspend(): void {
-    this.#fromMs = this.#context.nowMs + SUSPEND_MS;
+    this.#suspendedUntilMs = this.#context.nowMs + SUSPEND_MS;
     this.release();
   }
+}
+
+/** Whether the append has entries, and no client waits for any of them. */
+function hasOnlyHints(number: number, groups: readonly ReplicaSetCommitState[]): boolean {
+  let hasEntries = false;
+  for (const { awaited, touched } of groups) {
+    if (awaited === number) return false;
+    hasEntries ||= touched === number;
+  }
+  return hasEntries;
 }
 
 /**

@@ -93,7 +93,10 @@ export class HintRecords {
 
   all(): Hint[] {
     const partitions = this.#partitions();
-    return [...this.#byId.values()].flatMap(({ hint, ofKey: { key } }) => {
+    const oldestFirst = this.#byId
+      .values()
+      .sort((a, b) => a.hint.stamp - b.hint.stamp || a.hint.id.count - b.hint.id.count);
+    return oldestFirst.flatMap(({ hint, ofKey: { key } }) => {
       const partition = partitions.at(key.bucket, key.position);
       return partition === undefined ? [] : [{ ...hint, partition }];
     });

@@ -7,7 +7,7 @@
  * which the code calls *places*.
  */
 import { assert } from '@torc/base/assert';
-import { asciiBytes, dataViewOf, readU32BigEndian, writeU32, writeU32BigEndian } from '@torc/base/bytes';
+import { asciiBytes, copyBytes, dataViewOf, readU32BigEndian, writeU32, writeU32BigEndian } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { encodeRecord } from '@torc/base/record/codec';
 import { winningSiblingIsTombstone, winningSiblingValueOffset } from '@torc/base/record/encoded-record';
@@ -72,6 +72,7 @@ export class ReplicationStateRecords {
   readonly #engine: Engine;
   readonly #putter: LocalRecordOverwriter;
   readonly #writer = new ByteWriter();
+  readonly #entryKey = new EngineKey();
   readonly #keyNumbers: Readonly<Record<StreamHintOrTailRecordKind, KeyNumbers>> = {
     stream: new KeyNumbers(),
     hint: new KeyNumbers(),
@@ -137,13 +138,20 @@ export class ReplicationStateRecords {
     return keyAt(bytes);
   }
 
+  /** Encodes the record behind its key, as in a log entry, so that the engine can overwrite it without a read. */
   put(key: EngineKey, write: (writer: ByteWriter) => void): void {
     const writer = this.#writer;
+    const keyEnd = KEY_PREFIX_BYTES + key.end - key.start;
     writer.end = 0;
+    writer.grow(keyEnd);
+    writeKeyPrefix(writer.bytes, 0, key.bucket, key.position);
+    copyBytes(key.bytes, key.start, key.end, writer.bytes, KEY_PREFIX_BYTES);
     writer.raw(HEAD);
     write(writer);
-    writeU32(writer.bytes, VALUE_BYTES_AT, writer.end - HEAD.length);
-    this.#engine.withLoaded(() => this.#putter.put(key, writer.bytes, 0, writer.end));
+    const { bytes, end } = writer;
+    writeU32(bytes, keyEnd + VALUE_BYTES_AT, end - keyEnd - HEAD.length);
+    const entryKey = this.#entryKey.pointAtEncoded(bytes, 0, keyEnd);
+    this.#engine.withLoaded(() => this.#putter.put(entryKey, bytes, keyEnd, end));
   }
 
   /** Returns a writer for a record that changes with most log batches, and whose value has at most `maxBytes`. */

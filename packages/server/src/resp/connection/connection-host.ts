@@ -9,6 +9,7 @@ import type { ServerInfo } from '../../admin/server-info.ts';
 import type { ClientSocket } from '../../net/client-socket.ts';
 import type { KernelSocketQueues } from '../../net/kernel-socket-queues.ts';
 import type { SubscriberInboxes } from '../pubsub/inboxes.ts';
+import type { LocalSyncWaits } from '../ring/local-sync-waits.ts';
 import type { ConnectionScheduler, ScheduledConnection } from './connection-scheduler.ts';
 import type { DeferredFlushes } from './deferred-flushes.ts';
 import type { DepartureTimer } from './departure-timer.ts';
@@ -36,6 +37,7 @@ export interface ConnectionHostServer {
   readonly budget: LatencyBudget | undefined;
   readonly info: ServerInfo;
   readonly deferred: DeferredFlushes;
+  readonly localSyncs: LocalSyncWaits;
   readonly departureTimer: DepartureTimer;
   readonly scheduler: ConnectionScheduler;
   /** Reports that a connection is being closed because of its memory use. */

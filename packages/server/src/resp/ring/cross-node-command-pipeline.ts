@@ -32,6 +32,7 @@ import type { FinishCommandSampleCallback } from '@torc/commands/admin/heat/comm
 import type { ServerRingAccess } from '../../admin/server-ring-access.ts';
 import type { ServerCommandCall } from '../../admin/server-info.ts';
 import { NodeDrainClientRedirector } from './drain-redirector.ts';
+import type { LocalSyncWaits } from './local-sync-waits.ts';
 import { ReplyQueue, ReplySlot } from './reply-queue.ts';
 import { movedReply } from './redirect.ts';
 
@@ -60,6 +61,7 @@ interface CommandBudget extends RequestBudget {
 
 interface PipelineHost {
   readonly budget: CommandBudget | undefined;
+  readonly localSyncs: LocalSyncWaits;
   /** Adds `more` to the count of commands that are waiting for other nodes. `more` is negative when commands finish. */
   underWay(more: number): void;
 }
@@ -348,7 +350,7 @@ export class CrossNodeCommandPipeline {
    * sync, because replies in the connection's buffer wait for a majority.
    */
   lineHinted(began: number): void {
-    const { node, reply, server } = this.#call;
+    const { node, reply } = this.#call;
     const batch = node.engine.openBatch;
     this.#replies.addHinted(reply.copyFrom(began), batch);
     reply.end = began;
@@ -356,15 +358,14 @@ export class CrossNodeCommandPipeline {
     if (batch === this.#hintBatch) return;
     this.#hintBatch = batch;
     this.#host.underWay(1);
-    const settle = (isDurable: boolean): void => {
-      this.#replies.settleHinted(batch, isDurable ? undefined : renderError(HINT_NOT_STORED));
-      this.#host.underWay(-1);
-      this.#listener.answered();
-    };
-    void runInBackground(
-      server.clock,
-      node.engine.whenDurable(batch).then(settle, () => settle(false)),
-    );
+    this.#host.localSyncs.add(batch, this);
+  }
+
+  /** @internal */
+  onSynced(batch: number, isDurable: boolean): void {
+    this.#replies.settleHinted(batch, isDurable ? undefined : renderError(HINT_NOT_STORED));
+    this.#host.underWay(-1);
+    this.#listener.answered();
   }
 
   /**
