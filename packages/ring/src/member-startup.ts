@@ -38,8 +38,8 @@ export function ringEntryOf<Member extends Membership>(
       const delayMs = isStandalone ? 0 : parts.stamps.startDelayMs;
       if (delayMs > 0) await sleep(clock, delayMs);
       const start = { boot: node.identity.boot, bootId: random.fork('life').uint32() };
-      await files.ownBoots.add(start);
       const isolation = await Isolation.begin(disk, files.ownBoots, { actor, ...start });
+      await files.ownBoots.add(start);
       return () => compose({ node, parts, listener, files, start, isolation, random, disk });
     };
   };

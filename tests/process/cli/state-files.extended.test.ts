@@ -41,7 +41,7 @@ const NODES = [
     },
     needed: ['identity', 'cluster/topology', 'users', 'functions'],
     salvaged: ['cluster/vote', 'cluster/starts', 'cluster/heard', 'eviction', 'levels'],
-    ignored: ['cluster/members', 'cluster/addresses', 'uses'],
+    ignored: ['cluster/members', 'cluster/isolated', 'cluster/addresses', 'uses'],
   },
 ];
 

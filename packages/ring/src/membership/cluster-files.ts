@@ -28,6 +28,7 @@ import { decodeTopologyFile, TOPOLOGY_FILE } from './topology-file.ts';
 
 export const OWN_BOOT_HISTORY_FILE = 'cluster/starts';
 export const PEER_BOOT_IDS_FILE = 'cluster/heard';
+export const ISOLATED_FILE = 'cluster/isolated';
 /**
  * A file that marks the data directory as restored from a backup. Its content is ignored, so that an operator can
  * create it by hand in a disk snapshot.

@@ -13,6 +13,7 @@ import { LEVELS_DOCUMENT } from '@torc/node/levels/default-levels';
 import { decodeNodeBootList } from '@torc/ring/membership/boot-list';
 import {
   decodeVoteFile,
+  ISOLATED_FILE,
   OWN_BOOT_HISTORY_FILE,
   PEER_BOOT_IDS_FILE,
   RESTORED_FILE,
@@ -97,6 +98,12 @@ export const STATE_FILES: readonly StateFile[] = [
     // A restored member discards this file.
     preventsStart: (start) => isMemberWithoutSalvage(start) && !isRestored(start.ports),
     remedy: SALVAGE,
+  },
+  {
+    path: ISOLATED_FILE,
+    holds: 'the starts in which no other member has accepted this one',
+    read: decoding(decodeNodeBootList),
+    remedy: 'Start the node; it replaces the file',
   },
   {
     path: ADDRESSES_FILE,
