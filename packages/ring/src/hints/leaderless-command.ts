@@ -41,6 +41,9 @@ import type { ReplicaSelector } from './replica-selector.ts';
  */
 const PEER_WAIT_MS = 500;
 
+/** How long a command that lacks replicas waits for a link that this node has closed by choice to open again. */
+const REDIAL_WAIT_MS = 100;
+
 export interface LeaderlessCommandHost {
   readonly node: Pick<NodeParts, 'advice' | 'identity' | 'ports' | 'recordStore'>;
   readonly localReader: LocalReplicaAndHintReader;
@@ -52,6 +55,7 @@ export interface LeaderlessCommandHost {
   /** Returns this node's store of hinted writes, or `undefined` if the node cannot store hints at the moment. */
   hints(): HintedHandoff | undefined;
   isReachable(node: number): boolean;
+  sinceRedialMs(node: number): number;
   nextId(): RequestId;
   standInsOf(partition: number): readonly number[];
   /**
@@ -81,7 +85,8 @@ export class LeaderlessCommand implements LeaderlessRequestProgress {
   readonly #host: LeaderlessCommandHost;
   readonly #request: LeaderlessRequest;
   readonly #merged: MergedReplicaAndHintRecords;
-  #step: 'reads' | 'gathers' | 'keeps' | 'over' = 'reads';
+  #step: 'reads' | 'gathers' | 'awaits-redial' | 'keeps' | 'over' = 'reads';
+  #hasAwaitedRedial = false;
   /** The ids of the nodes that have completed the command's current step (reading records or storing hints). */
   #done: number[] = [];
   #awaited: number[] = [];
@@ -137,6 +142,10 @@ export class LeaderlessCommand implements LeaderlessRequestProgress {
     if (this.#step === 'gathers') {
       if (isQuorumMet(demand, this.#done) || !waits || (isLate && this.#mayRun())) this.#endGathering();
     } else if (this.#step === 'keeps') this.#endStoring(waits && !isLate);
+    else if (this.#step === 'awaits-redial' && this.#redialled().every((node) => this.#host.isReachable(node))) {
+      this.#done = [];
+      this.begin();
+    }
   }
 
   close(): void {
@@ -150,6 +159,10 @@ export class LeaderlessCommand implements LeaderlessRequestProgress {
 
   get #awaitsReachableNode(): boolean {
     return this.#awaited.some((node) => this.#host.isReachable(node));
+  }
+
+  #redialled(): number[] {
+    return this.#request.demand.nodes.filter((node) => this.#host.sinceRedialMs(node) < REDIAL_WAIT_MS);
   }
 
   #askNextIfDue(nowMs: number): void {
@@ -216,6 +229,11 @@ export class LeaderlessCommand implements LeaderlessRequestProgress {
     // Read the local records again before running the command. Other commands may have changed them while this one was
     // waiting for replies from other nodes.
     if (this.#mayRun()) return this.#readLocally((hasCompleteReplica) => this.#run(hasCompleteReplica));
+    if (!this.#hasAwaitedRedial && this.#redialled().length > 0) {
+      this.#hasAwaitedRedial = true;
+      this.#step = 'awaits-redial';
+      return;
+    }
     this.#refuse(
       `${this.#done.length} of the key's replicas replied, but level ${command.level} requires ${demand.count}`,
     );

@@ -61,6 +61,8 @@ export interface Link {
   resets: number;
   /** The bytes sent since `AnswerDiversions` last probed the link. */
   unprobedBytes: number;
+  /** When this node last gave up the link's connection by choice, to dial again at once. */
+  redialledMs?: number;
   backoffMs: number;
   retry: Timer | undefined;
   readonly waiting: Map<number, PendingRequest>;
@@ -180,6 +182,7 @@ export class OutgoingLinks {
 
   /** Replaces the link's connection with a new direct one. */
   redial(link: Link): void {
+    link.redialledMs = this.#deps.clock.monotonicMs();
     this.#abandon(link);
     this.#connect(link);
   }

@@ -146,6 +146,11 @@ export class Peers {
     return this.#links.get(actor)?.isOpen === true;
   }
 
+  /** The time since this node replaced its connection to the peer by choice. Infinite if it never has. */
+  sinceRedialMs(actor: number): number {
+    return this.#ports.clock.monotonicMs() - (this.#links.get(actor)?.redialledMs ?? Number.NEGATIVE_INFINITY);
+  }
+
   /** How long this node's connection to the peer has been closed, or has left a heartbeat unanswered. */
   unansweredMs(actor: number): number {
     return Math.max(this.#ports.clock.monotonicMs() - (this.#links.get(actor)?.askedMs ?? Number.POSITIVE_INFINITY), 0);
@@ -264,8 +269,13 @@ export class Peers {
 
   /** Closes the peers' links, so that they begin new replication streams. No further message of theirs is delivered. */
   closeInbound(): void {
+    const shared = [...this.#links.values()].filter(
+      ({ actor, connection }) => connection && (connection === this.inbound.of(actor) || this.#mergers.has(connection)),
+    );
     for (const merger of this.#mergers.values()) merger.close();
     this.inbound.closeAll();
+    // This node's links end with the connections that they share. Nothing has failed, so they need no backoff.
+    for (const link of shared) this.#outgoing.redial(link);
   }
 
   /** Like `send`, for an answer to the peer's appends or commands. */

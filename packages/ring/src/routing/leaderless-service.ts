@@ -25,7 +25,7 @@ import type { PartitionRoutingTable } from './partition-routing-table.ts';
 import type { RequestCounts } from './request-counts.ts';
 
 export interface LeaderlessServiceDeps
-  extends PickNodeDependencies<'ring' | 'recoveryStatus'>,
+  extends PickNodeDependencies<'peers' | 'ring' | 'recoveryStatus'>,
     Pick<ReplicationHost, 'appends' | 'store' | 'wake'> {
   readonly node: Pick<
     NodeParts,
@@ -154,6 +154,7 @@ export class LeaderlessService {
       overlay: new LeaderlessRecordOverlay({ node, maker, hasRoomFor }),
       hints: () => (trusted()?.isPlaced === true && deps.ring.keepsHints ? trusted()?.hints : undefined),
       isReachable: (peer) => deps.routes.isReachable(peer),
+      sinceRedialMs: (peer) => deps.peers.sinceRedialMs(peer),
       standInsOf: (partition) => deps.partitions().standInsOf(partition),
       fetch: (to, count, rangeId, body, isStandIn) =>
         deps.forwarding.send(to, { ...(isStandIn ? STAND_IN_FETCH : FETCH), count, rangeId, body }),

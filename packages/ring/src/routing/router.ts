@@ -540,6 +540,7 @@ export class Router implements RouterApi, ReplicationObserver {
   #makeLeaderlessService(): LeaderlessService {
     const { bootId, leaders, node, policy, recoveryStatus, ring, withoutMajority } = this.#deps;
     return new LeaderlessService({
+      peers: this.#deps.peers,
       node,
       ring,
       recoveryStatus,
