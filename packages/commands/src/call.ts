@@ -137,6 +137,8 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
   waitBatch = 0;
   /** Whether the reply must wait only until the open batch, which has the command's hint, is on the local disk. */
   wroteHint = false;
+  /** The range of the key that the command writes as a hint. WAIT counts it only once the hint is stored. */
+  hintRangeId = 0;
   /** The value that the promise of `Command.begin` resolved to. */
   result: unknown;
   /** The last exception that a command threw and that was converted to an error reply. */

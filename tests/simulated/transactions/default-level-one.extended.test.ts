@@ -35,7 +35,9 @@ function connectTo(ring: SimRing, id: string): Promise<Store> {
 }
 
 for (const [layout, options] of Object.entries({ unsharded: {}, sharded: { unsharded: [] } })) {
-  const start = (): Promise<LaggingReplica> => startLaggingReplica({ ...options, partitionBits: 1 });
+  // A split of the few partitions would replace the leader during a test.
+  const start = (): Promise<LaggingReplica> =>
+    startLaggingReplica({ ...options, partitionBits: 1, partitionsPerMember: 0 });
 
   test(`${layout}: the reads between WATCH and EXEC are current`, async () => {
     const { ring, follower } = await start();
