@@ -105,7 +105,7 @@ test('every node emits the same keyspace events as Redis, however an expiry is d
     for (const { setup, commands, events } of LAZY_EXPIRY_CASES) {
       await eventsOf(['DEL k {k}2'], 100);
       // Background expiry may come first, so its events are collected too.
-      const heard = `${await eventsOf([setup], 30)} ${await eventsOf(commands, 600)}`;
+      const heard = `${await eventsOf([setup], 30)} ${await eventsOf(commands, 600)}`.trimEnd();
       assert.equal(heard.replace(/^new h?set h?expire +/, ''), events, `${commands.join('; ')} at ${member.host}`);
     }
   }
