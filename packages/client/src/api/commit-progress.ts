@@ -5,13 +5,13 @@
  */
 import type { CallTimeoutClock } from './call.ts';
 
-/** The resolution of the recorded times, as a part of the timeout. It also limits their number. */
+/** About this many successes are recorded per timeout. Successes that are closer together are skipped. */
 const SAMPLES_PER_TIMEOUT = 32;
 
 export class CommitProgress {
   readonly #clock: CallTimeoutClock;
   readonly #timeoutMs: number;
-  /** The successes within the last timeout, ascending in both fields. */
+  /** The successes within the last timeout, sorted by both position and time. */
   #samples: { readonly position: number; readonly atMs: number }[] = [];
   #positionCount = 0;
 

@@ -213,7 +213,7 @@ export class LeaderExecutor implements TransactionExecutor {
     }
   }
 
-  /** Returns whether a request that is not ordinary should run as a command. Otherwise this has dealt with it. */
+  /** Returns true if a special request must still run as a command, and false if this call has handled it. */
   #admit(leadership: Leadership, request: ForwardedRequest, nowMs: number): boolean {
     if (isReplicaCountQuery(request)) this.#countReplicas(leadership, request, nowMs);
     else if (request.role === 'transaction-step') this.#serveStep(leadership, request);

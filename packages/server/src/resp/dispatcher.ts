@@ -99,7 +99,7 @@ export class Dispatcher {
     return count;
   }
 
-  /** Call when no further command runs now. Records their time, and drops the references to their keys and values. */
+  /** Call after a series of commands. Records their duration, and releases their keys and values. */
   releaseStore(): void {
     this.hasUsedStore = false;
     this.#server.stats.pause();
