@@ -126,6 +126,30 @@ for (const [work, beginWork] of Object.entries(LARGE_WORK)) {
   }
 }
 
+/** Writes to the partition of the key `k` every 10 ms, without waiting for replies. */
+function writeSteadily(ring: SimRing, id: string): void {
+  const socket = ring.openSocket(id, () => {});
+  const write = (count: number): void => {
+    socket.receive(Buffer.from(`SET {k}${id}:${count} 1\r\n`));
+    ring.sim(id).clock.setTimer(10, () => write(count + 1));
+  };
+  write(0);
+}
+
+for (const [lossPercent, withinMs] of [
+  [20, 2 * SERVES_WITHIN_MS],
+  [35, SERVES_WITHIN_MS],
+] as const) {
+  test(`a busy link that loses ${lossPercent} % of its packets is relayed, although it is rarely silent`, async () => {
+    const [ring, leader, cut] = await start({ seed: 3 });
+    for (const id of [leader, cut]) for (const begin of [warnRepeatedly, writeSteadily]) begin(ring, id);
+    await ring.world.pass(500);
+    ring.world.network.slow([leader], [cut], { lossShare: lossPercent / 100 });
+    await ring.world.until(() => relays(ring).length === 2, { stepMs: 50, withinMs });
+    await assertServes(ring);
+  });
+}
+
 test('long turns during a slow transfer do not end its connection', async () => {
   const [ring, leader, near, far] = await start();
   ring.world.network.slow([leader, near], [far], { bandwidthFactor: 1000 / RELIABLE_NETWORK.bytesPerMs });

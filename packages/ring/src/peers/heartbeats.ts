@@ -67,7 +67,8 @@ export class Heartbeats {
     const nowMs = this.#deps.clock.monotonicMs();
     this.#deps.detector.recordRequest(link.actor, nowMs);
     link.askedMs = Math.min(link.askedMs, nowMs);
-    if (link.connection !== undefined && link.isOpen) this.#deps.io.send(link.connection, this.#ownBeat('beat'));
+    if (link.connection === undefined || !link.isOpen) return;
+    if (this.#deps.io.send(link.connection, this.#ownBeat('beat'))) link.beatsSent += 1;
   }
 
   answer(connection: Connection): void {
@@ -89,6 +90,7 @@ export class Heartbeats {
       const isShared = incoming.delete(connection);
       if (!this.#hasProgressed(connection)) continue;
       link.askedMs = Number.POSITIVE_INFINITY;
+      link.beatsAnswered = link.beatsSent;
       detector.recordMessage(link.actor, nowMs);
       if (isShared) this.answer(connection);
     }

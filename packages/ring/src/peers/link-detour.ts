@@ -5,8 +5,10 @@
  * 1. A tunnel replaces a connection only if the peer itself answers through the tunnel, several times, while the
  *    connection stays silent. A dead, paused or overloaded peer answers on neither, or on the connection first.
  *    A stall warning therefore need not delay the search for a route. It only lengthens this comparison.
- * 2. If a new direct connection works too, the old one was merely stuck, and is reopened. That is tried only once.
- * 3. The connection returns once the direct link has been as fast as the tunnel throughout a probation, which doubles
+ * 2. A busy link that loses packets delays everything, but is rarely silent. So after a late heartbeat, a tunnel is
+ *    compared with a new direct connection for a while, and also replaces the connection if it is repeatedly faster.
+ * 3. If a new direct connection works too, the old one was merely stuck, and is reopened. That is tried only once.
+ * 4. The connection returns once the direct link has been as fast as the tunnel throughout a probation, which doubles
  *    with each relapse.
  */
 import type { Clock } from '@torc/base/ports/clock';
@@ -32,6 +34,12 @@ const CONFIRMING_MS = 200;
  * message's progress only in its own rounds. It has certainly run one by the time that it answers the second ping.
  */
 const PINGS_AFTER_WARNING = 2;
+
+/** For this long after a heartbeat has taken two rounds, a direct link is suspected of losing packets. */
+const SUSPICION_MS = 3000;
+
+/** A suspected link is relayed once it has been slower than the tunnel in this many rounds within `SUSPICION_MS`. */
+const MAX_SLOW_ROUNDS = 3;
 
 /** Tunnels that are being opened at once, each along another route. */
 const MAX_CANDIDATES = 4;
@@ -65,12 +73,22 @@ interface Candidate {
   readonly sinceMs: number;
 }
 
+/** The first candidate that has opened. */
+interface Winner {
+  readonly tunnel: Tunnel;
+  /** The time from which it may replace the connection. */
+  readonly confirmedMs: number;
+  /** The tunnel's pongs that do not count, because the connection has answered since their pings. */
+  earlierPongs: number;
+  /** The recent rounds in which the probe was slower than the tunnel. */
+  slowRoundsMs: number[];
+}
+
 export class LinkDetour {
   readonly #deps: LinkDetourDeps;
   readonly #link: Link;
   #candidates: Candidate[] = [];
-  /** The first candidate that has opened, and the time from which it may replace the connection. */
-  #winner: (Candidate & { readonly confirmedMs: number }) | undefined;
+  #winner: Winner | undefined;
   /** The direct connection that tests the link, while there is a tunnel. */
   #probe: TunnelCarrier | undefined;
   #probedMs = Number.NEGATIVE_INFINITY;
@@ -79,7 +97,12 @@ export class LinkDetour {
   #returnedMs = Number.NEGATIVE_INFINITY;
   #progress = 0;
   #resetsMs: number[] = [];
+  /** `Link.beatsSent` in the last two rounds, the older first. */
+  #beatsSent: readonly [number, number] = [0, 0];
+  #lateBeatMs = Number.NEGATIVE_INFINITY;
   #isFailing = false;
+  /** Whether the connection is failing, or has recently answered late. */
+  #isSuspect = false;
 
   constructor(deps: LinkDetourDeps, link: Link) {
     this.#deps = deps;
@@ -87,7 +110,7 @@ export class LinkDetour {
   }
 
   get needsRoute(): boolean {
-    return this.#isFailing && this.#winner === undefined;
+    return this.#isSuspect && this.#winner === undefined;
   }
 
   /** Whether the direct link works at the moment, and is on probation. */
@@ -117,15 +140,19 @@ export class LinkDetour {
     if (tunnel !== undefined && tunnel.progress !== this.#progress) link.askedMs = Number.POSITIVE_INFINITY;
     this.#progress = tunnel?.progress ?? 0;
     for (; link.resets > 0; link.resets -= 1) this.#resetsMs = [nowMs, ...this.#resetsMs].slice(0, MAX_RESETS);
+    if (!link.isOpen || tunnel !== undefined) this.#lateBeatMs = Number.NEGATIVE_INFINITY;
+    else if (link.beatsAnswered < this.#beatsSent[0]) this.#lateBeatMs = nowMs;
+    this.#beatsSent = [this.#beatsSent[1], link.beatsSent];
     this.#isFailing = this.#fails(nowMs);
+    this.#isSuspect = this.#isFailing || nowMs - this.#lateBeatMs < SUSPICION_MS;
     this.#dropCandidates(nowMs);
-    if (this.#winner !== undefined) this.#confirm(this.#winner, nowMs);
+    if (this.#winner !== undefined) this.#compare(this.#winner, nowMs);
     else if (tunnel !== undefined) this.#testDirectLink(tunnel, nowMs);
     else this.#closeProbe();
   }
 
   close(): void {
-    this.#isFailing = false;
+    this.#clearSuspicion();
     this.#dropCandidates(0);
     this.#closeProbe();
   }
@@ -150,12 +177,16 @@ export class LinkDetour {
     return nowMs - (this.#resetsMs[MAX_RESETS - 1] ?? Number.NEGATIVE_INFINITY) < RESETS_WITHIN_MS;
   }
 
-  /** Closes the candidates that have failed, or all if the connection works again. */
+  #clearSuspicion(): void {
+    [this.#isFailing, this.#isSuspect, this.#lateBeatMs] = [false, false, Number.NEGATIVE_INFINITY];
+  }
+
+  /** Closes the candidates that have failed, or all if the connection is no longer suspect. */
   #dropCandidates(nowMs: number): void {
     if (this.#candidates.length === 0) return;
     this.#candidates = this.#candidates.filter(({ tunnel, sinceMs }) => {
       const waitedMs = tunnel.peer === undefined ? nowMs - sinceMs : tunnel.relayed.latencyMs(nowMs);
-      if (!this.#isFailing || waitedMs >= ANSWER_WITHIN_MS) tunnel.close();
+      if (!this.#isSuspect || waitedMs >= ANSWER_WITHIN_MS) tunnel.close();
       return !tunnel.isClosed;
     });
     if (this.#winner?.tunnel.isClosed !== true) return;
@@ -170,20 +201,38 @@ export class LinkDetour {
     for (const other of this.#candidates) if (other.tunnel !== tunnel) other.tunnel.close();
     this.#candidates = [candidate];
     // On a slow machine, the probe gets as much time for its handshake as the tunnel took.
-    this.#winner = { ...candidate, confirmedMs: nowMs + Math.max(CONFIRMING_MS, nowMs - sinceMs) };
+    const confirmedMs = nowMs + Math.max(CONFIRMING_MS, nowMs - sinceMs);
+    this.#winner = { tunnel, confirmedMs, earlierPongs: 0, slowRoundsMs: [] };
     tunnel.relayed.ping(CONFIRMING_PINGS);
     this.#openProbe(tunnel, nowMs);
   }
 
-  #confirm({ tunnel, confirmedMs }: Candidate & { readonly confirmedMs: number }, nowMs: number): void {
-    if (nowMs < confirmedMs || tunnel.relayed.pongs < CONFIRMING_PINGS) return;
-    if (this.#hasMetWarning && tunnel.relayed.pongs < CONFIRMING_PINGS + PINGS_AFTER_WARNING)
-      return tunnel.relayed.ping();
-    const isRelapse = nowMs - this.#returnedMs < FORGET_AFTER_MS;
-    const isDirectLinkUp = this.#probe?.isClosed === false && this.#probe.pongs > 0;
-    if (isDirectLinkUp && !isRelapse && !this.#isOftenReset(nowMs)) return this.#redial(nowMs);
-    if (!isRelapse && this.#tunnel === undefined) this.#probationMs = FIRST_PROBATION_MS;
-    [this.#candidates, this.#winner, this.#resetsMs, this.#isFailing] = [[], undefined, [], false];
+  #compare(winner: Winner, nowMs: number): void {
+    const { relayed } = winner.tunnel;
+    if (!this.#isFailing) winner.earlierPongs = relayed.pongs + 1;
+    if (nowMs < winner.confirmedMs) return;
+    const probe = this.#probe?.isClosed === false ? this.#probe : undefined;
+    winner.slowRoundsMs = winner.slowRoundsMs.filter((atMs) => nowMs - atMs < SUSPICION_MS);
+    if (probe !== undefined && this.#tunnel === undefined && isSlower(probe, relayed, nowMs))
+      winner.slowRoundsMs.push(nowMs);
+    if (winner.slowRoundsMs.length >= MAX_SLOW_ROUNDS) return this.#adopt(winner.tunnel, nowMs);
+    if (relayed.pongs - winner.earlierPongs < CONFIRMING_PINGS + (this.#hasMetWarning ? PINGS_AFTER_WARNING : 0)) {
+      probe?.ping();
+      return relayed.ping();
+    }
+    const isDirectLinkUp = probe !== undefined && probe.pongs > 0 && winner.slowRoundsMs.length === 0;
+    if (isDirectLinkUp && !this.#isRelapse(nowMs) && !this.#isOftenReset(nowMs)) this.#redial(nowMs);
+    else this.#adopt(winner.tunnel, nowMs);
+  }
+
+  #isRelapse(nowMs: number): boolean {
+    return nowMs - this.#returnedMs < FORGET_AFTER_MS;
+  }
+
+  #adopt(tunnel: Tunnel, nowMs: number): void {
+    if (!this.#isRelapse(nowMs) && this.#tunnel === undefined) this.#probationMs = FIRST_PROBATION_MS;
+    [this.#candidates, this.#winner, this.#resetsMs] = [[], undefined, []];
+    this.#clearSuspicion();
     this.#deps.outgoing.adopt(this.#link, tunnel);
   }
 
@@ -230,4 +279,11 @@ export class LinkDetour {
     this.#probe?.close();
     [this.#probe, this.#probeWorksSinceMs] = [undefined, undefined];
   }
+}
+
+/** Both are pinged in the same round, so a stopped peer is equally slow on both. */
+function isSlower(probe: TunnelCarrier, relayed: TunnelCarrier, nowMs: number): boolean {
+  // The first round trip includes the handshake.
+  const probeMs = probe.pongs > 1 ? probe.latencyMs(nowMs) : probe.unansweredMs(nowMs);
+  return relayed.unansweredMs(nowMs) === 0 && probeMs > relayed.latencyMs(nowMs) + LATENCY_MARGIN_MS;
 }

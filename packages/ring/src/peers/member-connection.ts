@@ -120,6 +120,8 @@ export class MemberConnection implements ConnectionHandler {
       if (!isProbe && kind !== 'gossip' && kind !== 'changed-keys' && kind !== 'busy') {
         link.askedMs = Number.POSITIVE_INFINITY;
         link.answeredMs = nowMs;
+        // The progress of a large message is answered too, so there can be more answers than heartbeats.
+        if ((kind === 'beat-answer' || kind === 'beat') && link.beatsAnswered < link.beatsSent) link.beatsAnswered += 1;
       }
     }
     if (!this.#isTracked) this.#track(kind);

@@ -57,6 +57,9 @@ export interface Link {
   askedMs: number;
   /** When the peer last answered on this connection. The failure detector counts all of the peer's connections. */
   answeredMs: number;
+  /** The heartbeats sent on this link, and how many of them are no longer awaited. */
+  beatsSent: number;
+  beatsAnswered: number;
   /** The number of open direct connections that broke since `LinkDetour` last looked. */
   resets: number;
   /** The bytes sent since `AnswerDiversions` last probed the link. */
@@ -126,7 +129,8 @@ export class OutgoingLinks {
       if (this.links.has(actor)) continue;
       const closed = { connection: undefined, isOpen: false, isWanted: false, retry: undefined, unprobedBytes: 0 };
       const health = { askedMs: Number.POSITIVE_INFINITY, answeredMs: Number.NEGATIVE_INFINITY, resets: 0 };
-      const link: Link = { actor, address, backoffMs: FIRST_BACKOFF_MS, waiting: new Map(), ...closed, ...health };
+      const state = { ...closed, ...health, beatsSent: 0, beatsAnswered: 0 };
+      const link: Link = { actor, address, backoffMs: FIRST_BACKOFF_MS, waiting: new Map(), ...state };
       this.links.set(actor, link);
       this.#connect(link);
     }
@@ -313,6 +317,7 @@ export class OutgoingLinks {
     if (link.peersConnection === connection) link.peersConnection = undefined;
     link.tunnel = undefined;
     link.isOpen = false;
+    link.beatsAnswered = link.beatsSent;
     this.#allUpUntilMs = Number.NEGATIVE_INFINITY;
     link.retry?.cancel();
     connection?.close();

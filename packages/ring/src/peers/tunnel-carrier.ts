@@ -65,9 +65,14 @@ export class TunnelCarrier implements ConnectionHandler {
     this.send(tunnelFrame('ping', 0, PING_PADDING));
   }
 
+  /** The age of the unanswered ping, or 0 if there is none. */
+  unansweredMs(nowMs: number): number {
+    return nowMs - (this.#pingedMs ?? nowMs);
+  }
+
   /** The last round-trip time, or the age of the unanswered ping if that is longer. */
   latencyMs(nowMs: number): number {
-    return Math.max(this.#roundTripMs, nowMs - (this.#pingedMs ?? nowMs));
+    return Math.max(this.#roundTripMs, this.unansweredMs(nowMs));
   }
 
   close(): void {
