@@ -48,6 +48,7 @@ export const MIN_CALLS = 0.5;
 
 const KEYS = 30;
 const REQUESTS = 200;
+const COUNTED_RUNS = 3;
 const CLOCK_SLOWDOWN = 200;
 const SLOWABLE_CLOCK = new URL('slowable-clock.ts', import.meta.url).href;
 
@@ -126,10 +127,18 @@ async function countBytes(inspectors: readonly Inspector[], load: Load): Promise
   return Promise.all(inspectors.map(async (inspector) => sumOf(flatten(await inspector.stopSampling(), '(runtime)'))));
 }
 
+/**
+ * A timer can still fire, and call a function for each partition. Only the lowest count of several runs is therefore
+ * attributed to the requests.
+ */
 async function countCalls(inspectors: readonly Inspector[], load: Load, bundle: string): Promise<PathFunction[]> {
   await Promise.all(inspectors.map((inspector) => inspector.startCounting()));
-  await load(REQUESTS);
-  const nodes = await Promise.all(inspectors.map((inspector) => callsPerRequest(inspector, bundle)));
+  const runs: Counters[][] = [];
+  while (runs.length < COUNTED_RUNS) {
+    await load(REQUESTS);
+    runs.push(await Promise.all(inspectors.map((inspector) => callsPerRequest(inspector, bundle))));
+  }
+  const nodes = inspectors.map((_, node) => lowestOf(runs.map((run) => run[node] as Counters)));
   const chunks = new Map<string, Chunk>();
   return Object.entries(sumOf(nodes))
     .filter(([, calls]) => calls >= MIN_CALLS)
@@ -140,6 +149,11 @@ async function countCalls(inspectors: readonly Inspector[], load: Load, bundle: 
       return { ...chunk.locate(offset), name: name || '(anonymous)', calls: nodes.map((calls) => calls[id] ?? 0) };
     })
     .toSorted((a, b) => a.file.localeCompare(b.file) || a.line - b.line);
+}
+
+function lowestOf(runs: readonly Counters[]): Counters {
+  const ids = Object.keys(runs[0] ?? {});
+  return Object.fromEntries(ids.map((id) => [id, Math.min(...runs.map((calls) => calls[id] ?? 0))]));
 }
 
 /** The result's keys are JSON arrays of a function's chunk, offset and name. */
