@@ -252,7 +252,7 @@ function replicationOf(
     requests,
     progress,
     mayFollow: (replica, term) => check.mayFollow(replica, term),
-    onVoted: (replica, term, isContinued) => check.onVoted(replica, term, isContinued),
+    onLeaderLost: (replica) => check.onLeaderLost(replica),
     onDropped: (replica, next) => dropped.onDropped(replica, next),
     // The outcome of log batches goes first to the keyspace events that wait for them, and then to the replies.
     onCommitted: (batch) => {

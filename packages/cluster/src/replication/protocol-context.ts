@@ -101,12 +101,8 @@ export interface ReplicationProtocolDeps {
    * leader is rejected, and probes again. Default: always.
    */
   readonly mayFollow?: (replica: Replica, term: Term) => boolean;
-  /**
-   * Called when the replica has voted for another node, or has granted its pre-vote while it has no leader.
-   * `mayFollow` will probably be called for that node soon. `isContinued` says whether its log position continues
-   * the replica's.
-   */
-  readonly onVoted?: (replica: Replica, term: Term, isContinued: boolean) => void;
+  /** Called when the replica has stopped following. `mayFollow` will soon be asked about the next leader. */
+  readonly onLeaderLost?: (replica: Replica) => void;
   /** Called when the configuration `next` has taken the replica from this node. Its records are still stored. */
   readonly onDropped?: (replica: Replica, next: ReplicaConfiguration) => void;
   /** Transfers table files for a full copy. If omitted, full copies are sent as individual records. */
@@ -171,7 +167,7 @@ export class ReplicationProtocolContext {
   readonly compare: (request: ReplicaComparisonRequest) => RunningReplicaComparison;
   readonly pace: (kind: RateLimitedWorkKind, work: () => void) => boolean;
   readonly mayFollow: (replica: Replica, term: Term) => boolean;
-  readonly onVoted: (replica: Replica, term: Term, isContinued: boolean) => void;
+  readonly #onLeaderLost: ReplicationProtocolDeps['onLeaderLost'];
   readonly onDropped: (replica: Replica, next: ReplicaConfiguration) => void;
   readonly tables: SstableTransferHost;
   readonly holdsCommands: () => boolean;
@@ -237,7 +233,7 @@ export class ReplicationProtocolContext {
     this.replyBudget = new SavedReplyMemoryBudget(options.allReplyBytes, options.maxRequestIds, requestLogs);
     this.compare = compare ?? (() => COMPARISON_WITH_ALL_RANGES_DIFFERING);
     this.mayFollow = deps.mayFollow ?? (() => true);
-    this.onVoted = deps.onVoted ?? (() => {});
+    this.#onLeaderLost = deps.onLeaderLost;
     this.onDropped = deps.onDropped ?? (() => {});
     this.tables = deps.tables ?? NO_TABLES;
     this.pace = deps.pace ?? atOnce;
@@ -281,13 +277,15 @@ export class ReplicationProtocolContext {
 
   /** Makes the replica leaderless and saves its log position. It campaigns after `waitMs` unless a leader appears. */
   stopFollowing(replica: Replica, waitMs: number): void {
-    if (replica.role.kind === 'follower') replica.role.incoming.rejected.add(replica.partition);
-    if (replica.role.kind === 'follower' && replica.role.copying !== undefined) this.onCatchUp?.('aborted');
+    const { role } = replica;
+    if (role.kind === 'follower') role.incoming.rejected.add(replica.partition);
+    if (role.kind === 'follower' && role.copying !== undefined) this.onCatchUp?.('aborted');
     if (!this.flaws.positionRises) replica.copy = stateAfterLeavingReplicationStream(replica.copy);
     this.mayLackLeaders = true;
     this.wake();
     replica.role = { kind: 'leaderless', dueMs: this.nowMs + waitMs };
     replica.votedMs = Number.NEGATIVE_INFINITY;
     this.store.markPartition(replica.partition, replica.mark);
+    if (role.kind === 'follower') this.#onLeaderLost?.(replica);
   }
 }

@@ -46,11 +46,8 @@ export class ReplicaMaintenance {
     return this.#context.replicas.get(replica.partition) === replica;
   }
 
-  /** Whether the replica is asking for votes, or for pre-votes while it has no leader. */
-  isCandidate(partition: number): boolean {
-    const replica = this.#context.replicas.get(partition);
-    const kind = replica?.role.kind;
-    return kind === 'candidate' || (kind === 'leaderless' && replica?.preVote !== undefined);
+  isWhole(partition: number): boolean {
+    return this.#context.replicas.get(partition)?.copy.state === 'whole';
   }
 
   /** Records a node's `Ack.condition`. A change of this node's own condition is reported to its leaders at once. */

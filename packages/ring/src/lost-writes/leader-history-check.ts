@@ -10,7 +10,7 @@
  *    leader does not answer, the witnesses are treated alike.
  * 4. An ordinary failover skips the check: the winner's log position continued the replica's, and both were connected.
  *    Positions alone do not suffice, because an old copy of a disk can lead the same term a second time.
- * 5. In other elections a voter asks the candidate with its pre-vote, so that the answer precedes the first append.
+ * 5. A peer that has connected only recently is asked as soon as the leader is lost, and then counts like the others.
  * 6. After a fork, witnesses and log positions can agree while records differ. So a proof is reported to the voters,
  *    which start a new generation. A replica of an earlier generation always takes step 2.
  */
@@ -60,6 +60,8 @@ interface Check {
   unanswered: { readonly term: Term; readonly askedMs: number } | undefined;
   /** The newest term whose leader has passed the check. */
   passed: Term | undefined;
+  /** The peers that had the replica's newest writes before the election, each with the time of its connection. */
+  readonly upToDatePeers: Map<number, number | undefined>;
   isRunning: boolean;
   hasProof: boolean;
   retryAtMs: number;
@@ -81,6 +83,8 @@ export class LeaderHistoryCheck {
   readonly #stored: StoredWrites;
   readonly #tails: TailSaver;
   readonly #checks = new WeakMap<Replica, Check>();
+  /** The checks of the replicas that have lost their leader in this turn. */
+  readonly #leaderless = new Set<Check>();
   readonly #reachedMs = new Map<number, number>();
   readonly #isSkipped: boolean;
   /** The horizon from before the latest reconnects. An outdated leader raises its own as soon as gossip resumes. */
@@ -101,20 +105,14 @@ export class LeaderHistoryCheck {
 
   /** Whether the leader of `term` may overwrite the replica. If that is unknown, this starts the check. */
   mayFollow(replica: Replica, term: Term): boolean {
-    if (!this.#isNeeded(replica, term, compareTerms(replica.continuedIn, term) === 0)) return true;
-    return this.#begin(replica, term, (check, likely) => this.#run(check, term, likely));
+    return !this.#isNeeded(replica, term) || this.#begin(replica, term);
   }
 
-  /** Checks a candidate in advance. A rejected first append would delay the failover by a probe. */
-  onVoted(replica: Replica, term: Term, isContinued: boolean): void {
-    if (replica.copy.state !== 'whole' || isOfEarlierGeneration(replica, term)) return;
-    if (!this.#isNeeded(replica, term, isContinued)) return;
-    this.#begin(replica, term, async (check, likely) => {
-      const { writes } = await this.#newestWritesOf(replica, likely);
-      const answer = await this.#ask(term.node, tombstonePurgeHorizonOf(replica.copy), writes, true);
-      // A candidate that lacks a write proves nothing, because it may lose the election.
-      if (answer?.missing.length === 0 && !check.hasProof) check.passed = term;
-    });
+  /** Checks the possible successors while the lease runs out, so that the election does not wait for the check. */
+  onLeaderLost(replica: Replica): void {
+    if (this.#isSkipped || this.#unsettledPeersOf(replica).length === 0) return;
+    if (this.#leaderless.size === 0) this.#deps.clock.setTimer(0, () => this.#checkSuccessors());
+    this.#leaderless.add(this.#checkOf(replica));
   }
 
   /**
@@ -188,19 +186,49 @@ export class LeaderHistoryCheck {
     };
   }
 
-  #isNeeded(replica: Replica, term: Term, isContinued: boolean): boolean {
+  #isSettled(peer: number): boolean {
+    const nowMs = this.#deps.clock.monotonicMs();
+    return nowMs - (this.#reachedMs.get(peer) ?? nowMs) >= SETTLED_MS;
+  }
+
+  #unsettledPeersOf(replica: Replica): number[] {
+    const { peers, ring } = this.#deps;
+    return otherReplicasOf(replica, ring.actor).filter(
+      (peer) => !this.#isSettled(peer) && peers.isConnected(peer) && peers.protocols.has(peer, 6),
+    );
+  }
+
+  #checkSuccessors(): void {
     const { clock, peers } = this.#deps;
-    if (this.#isSkipped || !peers.protocols.has(term.node, 6)) return false;
-    const nowMs = clock.monotonicMs();
-    const isSettled = nowMs - (this.#reachedMs.get(term.node) ?? nowMs) >= SETTLED_MS;
+    for (const check of this.#leaderless)
+      if (!peers.isClosed && this.#isCurrent(check)) void runInBackground(clock, this.#findUpToDatePeers(check));
+    this.#leaderless.clear();
+  }
+
+  /** A peer that lacks a write proves nothing, because it may not become the leader. */
+  async #findUpToDatePeers({ replica, upToDatePeers }: Check): Promise<void> {
+    const { witnesses, tail } = this.#stored.recentKeysOf(replica);
+    const { writes } = await this.#newestWritesOf(replica, [...witnesses, ...tail]);
+    const ask = async (peer: number): Promise<void> => {
+      const reachedMs = this.#reachedMs.get(peer);
+      const answer = await this.#ask(peer, tombstonePurgeHorizonOf(replica.copy), writes, true);
+      if (answer?.missing.length === 0) upToDatePeers.set(peer, reachedMs);
+    };
+    await Promise.all(this.#unsettledPeersOf(replica).map(ask));
+  }
+
+  #isNeeded(replica: Replica, term: Term): boolean {
+    if (this.#isSkipped || !this.#deps.peers.protocols.has(term.node, 6)) return false;
     const check = this.#checkOf(replica);
+    const isUpToDate = check.upToDatePeers.get(term.node) === (this.#reachedMs.get(term.node) ?? Number.NaN);
+    const isContinued = compareTerms(replica.continuedIn, term) === 0;
     const mayHaveForked = check.hasProof || isOfEarlierGeneration(replica, term);
-    if (isSettled && !mayHaveForked && isContinued) return false;
+    if ((isUpToDate || this.#isSettled(term.node)) && isContinued && !mayHaveForked) return false;
     return check.passed === undefined || compareTerms(check.passed, term) !== 0;
   }
 
-  /** Starts `work`, unless the check is running or waits for a retry. Returns true if there is nothing to check. */
-  #begin(replica: Replica, term: Term, work: (check: Check, likely: readonly Uint8Array[]) => Promise<void>): boolean {
+  /** Starts the check, unless it is running or waits for a retry. Returns true if there is nothing to check. */
+  #begin(replica: Replica, term: Term): boolean {
     const { clock } = this.#deps;
     const check = this.#checkOf(replica);
     if (check.isRunning || clock.monotonicMs() < check.retryAtMs) return false;
@@ -209,7 +237,7 @@ export class LeaderHistoryCheck {
     const run = async (): Promise<void> => {
       let hasFailed = true;
       try {
-        await work(check, [...witnesses, ...tail]);
+        await this.#run(check, term, [...witnesses, ...tail]);
         hasFailed = false;
       } finally {
         check.isRunning = false;
@@ -225,7 +253,7 @@ export class LeaderHistoryCheck {
     const { leaderChanges } = replica;
     const known = this.#checks.get(replica);
     if (known?.leaderChanges === leaderChanges) return known;
-    const flags = { isRunning: false, hasProof: false, scan: undefined };
+    const flags = { isRunning: false, hasProof: false, scan: undefined, upToDatePeers: new Map() };
     const check = { replica, leaderChanges, unanswered: undefined, passed: undefined, retryAtMs: 0, ...flags };
     this.#checks.set(replica, check);
     return check;

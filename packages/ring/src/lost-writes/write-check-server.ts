@@ -1,5 +1,5 @@
 /**
- * Tells a replica which of its writes this node lacks, as the leader of their partition or a candidate for that. A
+ * Tells a replica which of its writes this node lacks, as the leader of their partition or a possible successor. A
  * write is missing if the key's version vector does not cover it, and no purge, flush or eviction explains that.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
@@ -40,7 +40,7 @@ export class WriteCheckServer {
         const mayAnswer =
           partition !== undefined &&
           (leadership?.leaderOf(partition) === node.identity.actor ||
-            (asCandidate && leadership?.maintenance.isCandidate(partition) === true));
+            (asCandidate && leadership?.maintenance.isWhole(partition) === true));
         if (!mayAnswer) return refusalReply('placement-unknown', 'this node does not lead the partition');
         if (!this.#lacks(write)) continue;
         if (missing.push(index) === 1) replicas = leaders.partitions.countedOf(partition);

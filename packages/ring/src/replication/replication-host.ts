@@ -69,7 +69,7 @@ export interface ReplicationHostDeps
   readonly requests: ReplicaStateChangeRequester;
   readonly progress: Pick<LogProgressExchange, 'beforeMessage'>;
   readonly mayFollow: NonNullable<ReplicationProtocolDeps['mayFollow']>;
-  readonly onVoted: NonNullable<ReplicationProtocolDeps['onVoted']>;
+  readonly onLeaderLost: NonNullable<ReplicationProtocolDeps['onLeaderLost']>;
   readonly onDropped: NonNullable<ReplicationProtocolDeps['onDropped']>;
   /** Called when all batches up to this one are committed, so that their writes can be acknowledged. */
   onCommitted(batch: number): void;
@@ -378,7 +378,7 @@ export class ReplicationHost {
       attemptMerge: (merge: () => void): boolean => this.peerWork.attempt('merges', merge),
       batchesHints: true,
       mayFollow: this.#deps.mayFollow,
-      onVoted: this.#deps.onVoted,
+      onLeaderLost: this.#deps.onLeaderLost,
       onDropped: this.#deps.onDropped,
       busy: peers.busy,
       tables: this.transfers,

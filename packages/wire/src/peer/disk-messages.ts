@@ -54,7 +54,7 @@ export interface CheckedWrite {
 export interface CheckWritesRequest extends Request {
   readonly kind: 'check-writes';
   readonly writes: readonly CheckedWrite[];
-  /** Whether the receiver may also answer while it is only a candidate. */
+  /** Whether the receiver may also answer with a complete replica that does not lead. */
   readonly asCandidate: boolean;
 }
 

@@ -166,16 +166,14 @@ export class Elections {
     const { partition, term, isPreVote } = request;
     const replica = replicas.get(partition);
     if (!isPreVote) replica?.observeTerm(term);
-    const isContinued = replica !== undefined && continues(request.position, logPositionOf(replica.copy));
     // After a pre-vote, this replica may still get writes from a rival of the candidate.
-    if (isContinued && !isPreVote) replica.continuedIn = term;
+    if (!isPreVote && replica !== undefined && continues(request.position, logPositionOf(replica.copy)))
+      replica.continuedIn = term;
     const stickyMs = isPreVote && replica?.placement.number === term.placement ? this.#stickinessMs(replica, from) : 0;
     const reason = stickyMs > 0 ? 'lease' : this.#refusalReason(from, request, replica);
     if (replica !== undefined && reason === undefined) {
       if (!isPreVote) this.#promiseVote(replica, term);
       outbox.vote(from, this.#voteFor(replica, request));
-      // A pre-vote says nothing about the next leader while this replica still has one.
-      if (!isPreVote || replica.role.kind === 'leaderless') this.#context.onVoted(replica, term, isContinued);
       return;
     }
     const refusal: VoteRefusal = {
