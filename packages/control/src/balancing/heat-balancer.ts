@@ -31,6 +31,9 @@ import {
 const ROUND_MS = 5000;
 const HOLDS_ROUNDS = 3;
 
+/** Leaders move after this many uneven rounds in a row. A node's heat covers up to 10 s, so two can see one burst. */
+const UNEVEN_ROUNDS = 3;
+
 /**
  * How long clients may take to discover the new leaders after load balancing has moved leadership. Until then they
  * still send commands to the old leaders, and that traffic must not pull leadership back.
@@ -48,11 +51,7 @@ export class HeatBalancer {
   readonly #deps: HeatBalancerDeps;
   #steering: LeaderOverrides = NO_LEADER_OVERRIDES;
   #roundsLeft = 0;
-  /**
-   * Whether the previous balancing round found the load uneven. Leaders move only after two uneven rounds in a row, so
-   * that a short burst moves none.
-   */
-  #wasUneven = false;
+  #unevenRounds = 0;
   #timer: Timer | undefined;
   #isClosed = false;
 
@@ -96,7 +95,7 @@ export class HeatBalancer {
       this.#roundsLeft -= 1;
       if (this.#roundsLeft < 0) this.#use(NO_LEADER_OVERRIDES);
       if (changes.isLeading && this.#hasLoad()) void runInBackground(clock, this.#round());
-      else this.#wasUneven = false;
+      else this.#unevenRounds = 0;
     });
   }
 
@@ -130,9 +129,8 @@ export class HeatBalancer {
     const loads = await this.survey.all();
     if (this.#isClosed) return;
     const steering = this.#plan(loads);
-    const wasUneven = this.#wasUneven;
-    this.#wasUneven = this.#movesAny(steering);
-    const announced = this.#wasUneven && !wasUneven ? this.#steering : steering;
+    this.#unevenRounds = this.#movesAny(steering) ? this.#unevenRounds + 1 : 0;
+    const announced = this.#unevenRounds > 0 && this.#unevenRounds < UNEVEN_ROUNDS ? this.#steering : steering;
     if (announced.size === 0 && this.#steering.size === 0) return;
     const leaders = Array.from(announced, ([partition, node]) => ({ partition, node }));
     this.#onSteer({ leaders });
