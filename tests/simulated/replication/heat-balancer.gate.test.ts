@@ -9,7 +9,7 @@ import { SimRing } from '@torc/testkit/sim-ring';
 const PARTITION_BITS = 4;
 
 /** Returns a ring, three keys of different partitions that n1 leads, and a function that names their leaders. */
-async function start(): Promise<{ cluster: SimRing; keys: string[]; leaders(): string }> {
+async function start(): Promise<{ cluster: SimRing; keys: string[]; leaders: () => string }> {
   const cluster = await SimRing.start({ unsharded: [], partitionBits: PARTITION_BITS, hasFixedLatency: true });
   const { world } = cluster;
   for (const { running, server } of world.members) {
