@@ -165,6 +165,18 @@ test('long turns during a slow transfer do not end its connection', async () => 
   assert.deepEqual([lostCount, relays(ring)], [0, []]);
 });
 
+test('a pause during a transfer that saturates one link does not end its connection', async () => {
+  const [ring, leader, , far] = await start();
+  ring.world.network.slow([leader], [far], { bandwidthFactor: 150 / RELIABLE_NETWORK.bytesPerMs });
+  let lostCount = 0;
+  for (const id of [leader, far]) ring.node(id).peers.handlers.on('lost', () => (lostCount += 1));
+  sendLargeValue(ring, leader);
+  await ring.world.pass(1500);
+  ring.sim(far).clock.block(1000);
+  await ring.world.pass(8000);
+  assert.deepEqual([lostCount, relays(ring)], [0, []]);
+});
+
 test('after a stall warning, a connection is kept if it answers one round after the tunnel', async () => {
   const [ring, leader, other] = await start();
   const { peers } = ring.node(other);

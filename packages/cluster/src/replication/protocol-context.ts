@@ -101,7 +101,7 @@ export interface ReplicationProtocolDeps {
    * leader is rejected, and probes again. Default: always.
    */
   readonly mayFollow?: (replica: Replica, term: Term) => boolean;
-  /** Called when the replica has stopped following. `mayFollow` will soon be asked about the next leader. */
+  /** Called when the replica has stopped following or leading. `mayFollow` will soon be asked about the next leader. */
   readonly onLeaderLost?: (replica: Replica) => void;
   /** Called when the configuration `next` has taken the replica from this node. Its records are still stored. */
   readonly onDropped?: (replica: Replica, next: ReplicaConfiguration) => void;
@@ -286,6 +286,6 @@ export class ReplicationProtocolContext {
     replica.role = { kind: 'leaderless', dueMs: this.nowMs + waitMs };
     replica.votedMs = Number.NEGATIVE_INFINITY;
     this.store.markPartition(replica.partition, replica.mark);
-    if (role.kind === 'follower') this.#onLeaderLost?.(replica);
+    if (role.kind === 'follower' || role.kind === 'leader') this.#onLeaderLost?.(replica);
   }
 }

@@ -31,7 +31,7 @@ import {
 const ROUND_MS = 5000;
 const HOLDS_ROUNDS = 3;
 
-/** Leaders move after this many uneven rounds in a row. A node's heat covers up to 10 s, so two can see one burst. */
+/** Leaders move after this many uneven rounds in a row. Heat covers up to 10 s, so two can see one short burst. */
 const UNEVEN_ROUNDS = 3;
 
 /**

@@ -10,7 +10,8 @@
  *    leader does not answer, the witnesses are treated alike.
  * 4. An ordinary failover skips the check: the winner's log position continued the replica's, and both were connected.
  *    Positions alone do not suffice, because an old copy of a disk can lead the same term a second time.
- * 5. A peer that has connected only recently is asked as soon as the leader is lost, and then counts like the others.
+ * 5. A peer that has connected only recently is asked as soon as the leader is lost. If it has the writes, step 4
+ *    applies to it too.
  * 6. After a fork, witnesses and log positions can agree while records differ. So a proof is reported to the voters,
  *    which start a new generation. A replica of an earlier generation always takes step 2.
  */
@@ -357,7 +358,7 @@ export class LeaderHistoryCheck {
     leader: number,
     horizon: number,
     stored: readonly CheckedWrite[],
-    asCandidate = false,
+    mayBeFollower = false,
   ): Promise<LeaderAnswer | undefined> {
     const { clock, peers } = this.#deps;
     const { stamp, untilMs } = this.#earlierHorizon;
@@ -367,7 +368,7 @@ export class LeaderHistoryCheck {
     let boots: readonly MemberBoot[] = [];
     for (let at = 0; at < all.length; at += WRITES_PER_REQUEST) {
       const writes = all.slice(at, at + WRITES_PER_REQUEST);
-      const request = { kind: 'check-writes', writes, asCandidate } as const;
+      const request = { kind: 'check-writes', writes, mayBeFollower } as const;
       const reply = await peers.ask(leader, request, clock.monotonicMs() + ASK_WITHIN_MS);
       if (typeof reply === 'string' || reply.kind !== 'writes-checked') return undefined;
       missing.push(...reply.missing.flatMap((index) => writes[index] ?? []));

@@ -27,7 +27,7 @@ export class WriteCheckServer {
     this.#deps = deps;
   }
 
-  async serve({ writes: received, asCandidate }: CheckWritesRequest): Promise<ReplyBody> {
+  async serve({ writes: received, mayBeFollower }: CheckWritesRequest): Promise<ReplyBody> {
     const { leaders, node, restarts, stored } = this.#deps;
     const writes = received.map((write) => ({ ...write, key: write.key.slice() }));
     if (writes.some(({ key }) => key.length < KEY_PREFIX_BYTES)) return refusalReply('bad-message', 'invalid key');
@@ -40,7 +40,7 @@ export class WriteCheckServer {
         const mayAnswer =
           partition !== undefined &&
           (leadership?.leaderOf(partition) === node.identity.actor ||
-            (asCandidate && leadership?.maintenance.isWhole(partition) === true));
+            (mayBeFollower && leadership?.maintenance.isWhole(partition) === true));
         if (!mayAnswer) return refusalReply('placement-unknown', 'this node does not lead the partition');
         if (!this.#lacks(write)) continue;
         if (missing.push(index) === 1) replicas = leaders.partitions.countedOf(partition);

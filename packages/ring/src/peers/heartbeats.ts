@@ -6,12 +6,12 @@ import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Connection, PeerIdentity } from '@torc/base/ports/transport';
 import type { PeerSilenceDetector } from '@torc/cluster/failure/detector';
 import { ROUND_MS } from '@torc/cluster/gossip/gossip';
-import type { PeerMessage } from '@torc/wire/peer/messages';
+import type { HeartbeatMessage } from '@torc/wire/peer/messages';
 import type { HybridTimestampSource } from '@torc/node/time/hybrid-timestamp-source';
 import type { PeerHandlers } from './peer-handlers.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import type { MessageIo } from './message-io.ts';
-import { canShare, type Link } from './outgoing-links.ts';
+import { canShare, type Link, recordProgress } from './outgoing-links.ts';
 
 /** A message that grows by this much in a round is arriving over a link that works, however slowly. */
 const MIN_PROGRESS_BYTES = 4096;
@@ -68,19 +68,20 @@ export class Heartbeats {
     this.#deps.detector.recordRequest(link.actor, nowMs);
     link.askedMs = Math.min(link.askedMs, nowMs);
     if (link.connection === undefined || !link.isOpen) return;
-    if (this.#deps.io.send(link.connection, this.#ownBeat('beat'))) link.beatsSent += 1;
+    if (this.#deps.io.send(link.connection, this.#ownBeat())) link.beatsSent += 1;
   }
 
-  answer(connection: Connection): void {
+  answer(connection: Connection, isProgress = false): void {
     const { identity, io } = this.#deps;
-    io.send(connection, this.#ownBeat(canShare(identity, connection) ? 'beat-answer' : 'beat'));
+    const beat = this.#ownBeat();
+    io.send(connection, canShare(identity, connection) ? { ...beat, kind: 'beat-answer', isProgress } : beat);
   }
 
   close(): void {
     this.#round?.cancel();
   }
 
-  /** A heartbeat or its answer may wait behind a large message, so the progress of that message stands in for it. */
+  /** Records the progress of the large messages that are arriving, and reports it to their senders. */
   #noteProgress(nowMs: number): void {
     const { detector, links } = this.#deps;
     const incoming = new Set(this.#deps.incoming());
@@ -89,12 +90,11 @@ export class Heartbeats {
       if (connection === undefined) continue;
       const isShared = incoming.delete(connection);
       if (!this.#hasProgressed(connection)) continue;
-      link.askedMs = Number.POSITIVE_INFINITY;
-      link.beatsAnswered = link.beatsSent;
+      recordProgress(link, nowMs);
       detector.recordMessage(link.actor, nowMs);
-      if (isShared) this.answer(connection);
+      if (isShared) this.answer(connection, true);
     }
-    for (const connection of incoming) if (this.#hasProgressed(connection)) this.answer(connection);
+    for (const connection of incoming) if (this.#hasProgressed(connection)) this.answer(connection, true);
   }
 
   #hasProgressed(connection: Connection): boolean {
@@ -103,10 +103,10 @@ export class Heartbeats {
     return now - (now < before ? 0 : before) >= MIN_PROGRESS_BYTES;
   }
 
-  #ownBeat(kind: 'beat' | 'beat-answer'): PeerMessage {
+  #ownBeat(): HeartbeatMessage {
     const { clock, stamps, ring, identity } = this.#deps;
     const lagMs = Math.min(Math.floor(clock.lagMs()), 0xffffffff);
     const nowMs = Math.floor(clock.monotonicMs());
-    return { kind, stamp: stamps.last, epoch: ring.epoch, boot: identity.boot, lagMs, nowMs };
+    return { kind: 'beat', stamp: stamps.last, epoch: ring.epoch, boot: identity.boot, lagMs, nowMs };
   }
 }

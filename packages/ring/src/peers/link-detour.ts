@@ -7,7 +7,7 @@
  *    A stall warning therefore need not delay the search for a route. It only lengthens this comparison.
  * 2. A busy link that loses packets delays everything, but is rarely silent. So after a late heartbeat, a tunnel is
  *    compared with a new direct connection for a while, and also replaces the connection if it is repeatedly faster.
- * 3. If a new direct connection works too, the old one was merely stuck, and is reopened. That is tried only once.
+ * 3. If a new direct connection is as fast, the old one was merely stuck, and is reopened. That is tried only once.
  * 4. The connection returns once the direct link has been as fast as the tunnel throughout a probation, which doubles
  *    with each relapse.
  */
@@ -35,11 +35,14 @@ const CONFIRMING_MS = 200;
  */
 const PINGS_AFTER_WARNING = 2;
 
-/** For this long after a heartbeat has taken two rounds, a direct link is suspected of losing packets. */
+/** A direct link is suspected of losing packets for this long after a heartbeat has taken over two rounds. */
 const SUSPICION_MS = 3000;
 
 /** A suspected link is relayed once it has been slower than the tunnel in this many rounds within `SUSPICION_MS`. */
 const MAX_SLOW_ROUNDS = 3;
+
+/** A large message that has progressed this recently may saturate the link, and so explains a slow probe. */
+const SATURATED_MS = 600;
 
 /** Tunnels that are being opened at once, each along another route. */
 const MAX_CANDIDATES = 4;
@@ -89,7 +92,7 @@ export class LinkDetour {
   readonly #link: Link;
   #candidates: Candidate[] = [];
   #winner: Winner | undefined;
-  /** The direct connection that tests the link, while there is a tunnel. */
+  /** The direct connection that tests the link, while there is a tunnel or a winner. */
   #probe: TunnelCarrier | undefined;
   #probedMs = Number.NEGATIVE_INFINITY;
   #probeWorksSinceMs: number | undefined;
@@ -140,9 +143,7 @@ export class LinkDetour {
     if (tunnel !== undefined && tunnel.progress !== this.#progress) link.askedMs = Number.POSITIVE_INFINITY;
     this.#progress = tunnel?.progress ?? 0;
     for (; link.resets > 0; link.resets -= 1) this.#resetsMs = [nowMs, ...this.#resetsMs].slice(0, MAX_RESETS);
-    if (!link.isOpen || tunnel !== undefined) this.#lateBeatMs = Number.NEGATIVE_INFINITY;
-    else if (link.beatsAnswered < this.#beatsSent[0]) this.#lateBeatMs = nowMs;
-    this.#beatsSent = [this.#beatsSent[1], link.beatsSent];
+    this.#reviewHeartbeats(nowMs);
     this.#isFailing = this.#fails(nowMs);
     this.#isSuspect = this.#isFailing || nowMs - this.#lateBeatMs < SUSPICION_MS;
     this.#dropCandidates(nowMs);
@@ -175,6 +176,13 @@ export class LinkDetour {
 
   #isOftenReset(nowMs: number): boolean {
     return nowMs - (this.#resetsMs[MAX_RESETS - 1] ?? Number.NEGATIVE_INFINITY) < RESETS_WITHIN_MS;
+  }
+
+  #reviewHeartbeats(nowMs: number): void {
+    const { beatsAnswered, beatsSent, isOpen } = this.#link;
+    if (!isOpen || this.#tunnel !== undefined) this.#lateBeatMs = Number.NEGATIVE_INFINITY;
+    else if (beatsAnswered < this.#beatsSent[0]) this.#lateBeatMs = nowMs;
+    this.#beatsSent = [this.#beatsSent[1], beatsSent];
   }
 
   #clearSuspicion(): void {
@@ -213,11 +221,11 @@ export class LinkDetour {
     if (nowMs < winner.confirmedMs) return;
     const probe = this.#probe?.isClosed === false ? this.#probe : undefined;
     winner.slowRoundsMs = winner.slowRoundsMs.filter((atMs) => nowMs - atMs < SUSPICION_MS);
-    if (probe !== undefined && this.#tunnel === undefined && isSlower(probe, relayed, nowMs))
-      winner.slowRoundsMs.push(nowMs);
+    const mayLosePackets = this.#tunnel === undefined && nowMs - this.#link.progressedMs > SATURATED_MS;
+    if (mayLosePackets && probe !== undefined && isSlower(probe, relayed, nowMs)) winner.slowRoundsMs.push(nowMs);
     if (winner.slowRoundsMs.length >= MAX_SLOW_ROUNDS) return this.#adopt(winner.tunnel, nowMs);
     if (relayed.pongs - winner.earlierPongs < CONFIRMING_PINGS + (this.#hasMetWarning ? PINGS_AFTER_WARNING : 0)) {
-      probe?.ping();
+      if (relayed.unansweredMs(nowMs) === 0) probe?.ping();
       return relayed.ping();
     }
     const isDirectLinkUp = probe !== undefined && probe.pongs > 0 && winner.slowRoundsMs.length === 0;
@@ -281,7 +289,7 @@ export class LinkDetour {
   }
 }
 
-/** Both are pinged in the same round, so a stopped peer is equally slow on both. */
+/** The probe is never pinged before the tunnel, so a stopped peer is equally slow on both. */
 function isSlower(probe: TunnelCarrier, relayed: TunnelCarrier, nowMs: number): boolean {
   // The first round trip includes the handshake.
   const probeMs = probe.pongs > 1 ? probe.latencyMs(nowMs) : probe.unansweredMs(nowMs);

@@ -17,7 +17,7 @@ import { AnswerMerger } from './answer-merger.ts';
 import type { Heartbeats } from './heartbeats.ts';
 import type { IncomingLinks } from './incoming-links.ts';
 import { MIN_ANNOUNCED_BYTES, type StallWarnings } from './message-io.ts';
-import { canShare, FIRST_BACKOFF_MS, type Link, type OutgoingLinks } from './outgoing-links.ts';
+import { canShare, FIRST_BACKOFF_MS, type Link, type OutgoingLinks, recordProgress } from './outgoing-links.ts';
 import type { PeerHandlers } from './peer-handlers.ts';
 import type { PeerReply } from './peer-request.ts';
 import { receiveMessage } from './receive-message.ts';
@@ -120,8 +120,9 @@ export class MemberConnection implements ConnectionHandler {
       if (!isProbe && kind !== 'gossip' && kind !== 'changed-keys' && kind !== 'busy') {
         link.askedMs = Number.POSITIVE_INFINITY;
         link.answeredMs = nowMs;
-        // The progress of a large message is answered too, so there can be more answers than heartbeats.
-        if ((kind === 'beat-answer' || kind === 'beat') && link.beatsAnswered < link.beatsSent) link.beatsAnswered += 1;
+        if (kind === 'beat-answer' && message.isProgress) recordProgress(link, nowMs);
+        else if (kind === 'beat-answer' || kind === 'beat')
+          link.beatsAnswered = Math.min(link.beatsAnswered + 1, link.beatsSent);
       }
     }
     if (!this.#isTracked) this.#track(kind);

@@ -60,6 +60,8 @@ export interface Link {
   /** The heartbeats sent on this link, and how many of them are no longer awaited. */
   beatsSent: number;
   beatsAnswered: number;
+  /** When a large message, in either direction, was last known to be arriving. */
+  progressedMs: number;
   /** The number of open direct connections that broke since `LinkDetour` last looked. */
   resets: number;
   /** The bytes sent since `AnswerDiversions` last probed the link. */
@@ -69,6 +71,13 @@ export interface Link {
   backoffMs: number;
   retry: Timer | undefined;
   readonly waiting: Map<number, PendingRequest>;
+}
+
+/** Heartbeats and their answers may be queued behind a large message, so its progress stands in for them. */
+export function recordProgress(link: Link, nowMs: number): void {
+  link.askedMs = Number.POSITIVE_INFINITY;
+  link.beatsAnswered = link.beatsSent;
+  link.progressedMs = nowMs;
 }
 
 export interface OutgoingLinksDeps {
@@ -128,7 +137,8 @@ export class OutgoingLinks {
     for (const [actor, address] of members) {
       if (this.links.has(actor)) continue;
       const closed = { connection: undefined, isOpen: false, isWanted: false, retry: undefined, unprobedBytes: 0 };
-      const health = { askedMs: Number.POSITIVE_INFINITY, answeredMs: Number.NEGATIVE_INFINITY, resets: 0 };
+      const never = Number.NEGATIVE_INFINITY;
+      const health = { askedMs: Number.POSITIVE_INFINITY, answeredMs: never, progressedMs: never, resets: 0 };
       const state = { ...closed, ...health, beatsSent: 0, beatsAnswered: 0 };
       const link: Link = { actor, address, backoffMs: FIRST_BACKOFF_MS, waiting: new Map(), ...state };
       this.links.set(actor, link);

@@ -125,7 +125,7 @@ export class ClusterRun {
       skewMs: 1000,
       roomyShare: 0.7,
       hasSlack: true,
-      engineScale: collections?.engineScale ?? (transactions === undefined && !hasOverload ? 1 : 8),
+      engineScale: hasOverload ? 8 : (collections?.engineScale ?? (transactions === undefined ? 1 : 8)),
       hasTinyPages: collections?.hasTinyPages,
       lingersMs: 300,
       ...(flushes && FLUSH_WORLD_OPTIONS),

@@ -55,7 +55,7 @@ export interface CheckWritesRequest extends Request {
   readonly kind: 'check-writes';
   readonly writes: readonly CheckedWrite[];
   /** Whether the receiver may also answer with a complete replica that does not lead. */
-  readonly asCandidate: boolean;
+  readonly mayBeFollower: boolean;
 }
 
 export interface MemberBoot {

@@ -164,6 +164,8 @@ export interface HeartbeatMessage extends MessageHeader {
 /** The answer to a heartbeat, since protocol 6. Both sides of a shared connection ask, so it needs its own kind. */
 export interface HeartbeatAnswer extends Omit<HeartbeatMessage, 'kind'> {
   readonly kind: 'beat-answer';
+  /** Whether it reports that a large message is arriving, and answers no particular heartbeat. */
+  readonly isProgress: boolean;
 }
 
 export const DIVERSION_STEPS = ['probe', 'echo', 'leave', 'begin', 'end', 'return'] as const;

@@ -71,7 +71,15 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
   'want-topology': fields({ kind: only('want-topology'), stamp: u53, epoch: u53 }),
   topology: fields({ kind: only('topology'), stamp: u53, document: bytes }),
   beat: fields({ kind: only('beat'), stamp: u53, epoch: u53, boot: u53, lagMs: u32, nowMs: u53 }),
-  'beat-answer': fields({ kind: only('beat-answer'), stamp: u53, epoch: u53, boot: u53, lagMs: u32, nowMs: u53 }),
+  'beat-answer': fields({
+    kind: only('beat-answer'),
+    stamp: u53,
+    epoch: u53,
+    boot: u53,
+    lagMs: u32,
+    nowMs: u53,
+    isProgress: fc.boolean(),
+  }),
   divert: fields({
     kind: only('divert'),
     stamp: u53,
@@ -249,7 +257,7 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     kind: only('check-writes'),
     ...request,
     writes: fc.array(fields({ key: bytes, actor: u32, dotStamp: u53, isValue: fc.boolean() })),
-    asCandidate: fc.boolean(),
+    mayBeFollower: fc.boolean(),
   }),
   'writes-checked': fields({
     kind: only('writes-checked'),

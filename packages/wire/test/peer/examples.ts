@@ -35,7 +35,7 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
   'want-topology': { kind: 'want-topology', stamp: STAMP, epoch: 5 },
   topology: { kind: 'topology', stamp: STAMP, document: asciiBytes('document') },
   beat: { kind: 'beat', stamp: STAMP, epoch: 5, boot: 2, lagMs: 4, nowMs: 61000 },
-  'beat-answer': { kind: 'beat-answer', stamp: STAMP, epoch: 5, boot: 2, lagMs: 4, nowMs: 61000 },
+  'beat-answer': { kind: 'beat-answer', stamp: STAMP, epoch: 5, boot: 2, lagMs: 4, nowMs: 61000, isProgress: false },
   divert: { kind: 'divert', stamp: STAMP, step: 'leave', side: 3, move: 1 },
   busy: { kind: 'busy', stamp: STAMP, sequence: 3, durationMs: 2000 },
   'list-keys': {
@@ -169,7 +169,7 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     kind: 'check-writes',
     ...request,
     writes: [{ key: Uint8Array.of(0, 0, 1, 2, 3, 4, 0x6b), actor: 2, dotStamp: 4096, isValue: true }],
-    asCandidate: false,
+    mayBeFollower: false,
   },
   'writes-checked': { kind: 'writes-checked', ...reply, missing: [0], boots: [{ actor: 2, bootId: 7 }] },
   'merge-uses': { kind: 'merge-uses', ...request, document: asciiBytes('body') },
