@@ -34,6 +34,20 @@ export class Glob {
     return this.#pattern.length === 1 && this.#pattern[0] === STAR;
   }
 
+  /** The bytes with which every matching text begins. */
+  literalPrefix(): Uint8Array {
+    const pattern = this.#pattern;
+    const prefix = new Uint8Array(pattern.length);
+    let length = 0;
+    for (let p = 0; p < pattern.length; p += 1) {
+      if (pattern[p] === STAR || pattern[p] === ANY || pattern[p] === OPEN) break;
+      if (pattern[p] === ESCAPE && p + 1 < pattern.length) p += 1;
+      prefix[length] = pattern[p] as number;
+      length += 1;
+    }
+    return prefix.subarray(0, length);
+  }
+
   matches(text: Uint8Array, start: number, end: number): boolean {
     return this.#match(0, text, start, end, 0) === MATCH;
   }

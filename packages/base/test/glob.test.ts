@@ -55,3 +55,15 @@ test('a pattern with 60,000 stars fails to match instead of overflowing the stac
   assert.equal(matches('*a'.repeat(900), 'a'.repeat(60_000)), true);
   assert.equal(matches('*a'.repeat(60_000), 'a'.repeat(60_000)), false);
 });
+
+test('the literal prefix ends at the first wildcard that is not escaped', () => {
+  for (const [pattern, prefix] of [
+    ['a{b}*c', 'a{b}'],
+    ['a?', 'a'],
+    ['a[b]', 'a'],
+    ['*a', ''],
+    ['a\\*\\[b*', 'a*[b'],
+    ['a\\', 'a\\'],
+  ] as const)
+    assert.equal(Buffer.from(new Glob(Buffer.from(pattern)).literalPrefix()).toString(), prefix, pattern);
+});

@@ -2,6 +2,7 @@
 import { Glob } from '@torc/base/glob';
 import type { NodeLimits } from '@torc/node/limits';
 import type { KeyVisitor } from '@torc/node/store/key-walk';
+import type { RingPositionRange } from '@torc/wire/peer/messages';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call } from '../call.ts';
@@ -11,6 +12,7 @@ import { keyFilterForSlotsLedByThisNode } from '../routing/slots-scanned-by-this
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { isHiddenByOwnWrite, keysCreatedByOwnWrites, SCAN_FAILED_ERROR } from './listing-overlay.ts';
+import { positionsMatching } from './pattern-positions.ts';
 import { defineAsyncCommandHandlers, forEachAclReadableKey, MAX_RING_POSITION } from './walk.ts';
 import {
   runAtDatabaseLeader,
@@ -32,11 +34,14 @@ const keys: CommandTableRow = {
   ...defineAsyncCommandHandlers(async (call) => {
     const matches = new Matches(call);
     if (call.origin.crossSlot !== undefined) return listForScript(call, matches);
-    return (await forEachAclReadableKey(call, {}, matches.add)) ?? matches.render;
+    return (await forEachAclReadableKey(call, matches.positions, matches.add)) ?? matches.render;
   }),
   ...defineWholeDatabaseHandlers(function* (call): TimeSlicedSteps {
     const matches = new Matches(call);
-    yield* keyListerForCurrentTransaction(call).list({ from: 0, maxKeys: Infinity }, ifVisible(call, matches.add));
+    yield* keyListerForCurrentTransaction(call).list(
+      { ...matches.positions, maxKeys: Infinity },
+      ifVisible(call, matches.add),
+    );
     if (matches.error !== undefined) throw new TorcLimitError(matches.error);
     matches.render(call.reply);
   }),
@@ -44,6 +49,7 @@ const keys: CommandTableRow = {
 
 /** The reply of KEYS. The keys are encoded as they are found, so that the last turn only copies bytes. */
 class Matches {
+  readonly positions: RingPositionRange;
   readonly #glob: Glob;
   readonly #limits: NodeLimits;
   readonly #found = new ReplyBuffer();
@@ -54,6 +60,7 @@ class Matches {
 
   constructor(call: Call) {
     this.#glob = new Glob(call.copy(1));
+    this.positions = positionsMatching(this.#glob);
     this.#limits = call.node.limits;
   }
 
@@ -80,7 +87,7 @@ async function listForScript(call: Call, matches: Matches): Promise<ReplyRendere
   const isVisible = aclReadableKeyFilter(call) ?? (() => true);
   const add: KeyFilter = (bytes, start, end) =>
     !isHiddenByOwnWrite(call, bytes.subarray(start, end)) && matches.add(bytes, start, end);
-  const failed = await forEachAclReadableKey(call, { to: MAX_RING_POSITION }, add, isVisible);
+  const failed = await forEachAclReadableKey(call, { ...matches.positions, ignoresKeyScope: true }, add, isVisible);
   if (failed !== undefined) throw new TorcLimitError(SCAN_FAILED_ERROR);
   for (const key of keysCreatedByOwnWrites(call)) if (isVisible(key, 0, key.length)) matches.add(key, 0, key.length);
   if (matches.error !== undefined) throw new TorcLimitError(matches.error);

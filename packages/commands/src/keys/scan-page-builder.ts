@@ -36,10 +36,12 @@ export class ScanPageBuilder {
   #extraReads = 0;
   #extraBytes = 0;
 
-  /** `cursor` is the client's. Without `mayBeShort`, the reply has a full cursor. */
-  constructor(cursor: number, count: number, mayBeShort: boolean) {
+  /**
+   * `cursor` is the client's. Without `mayBeShort`, the reply has a full cursor. Positions below `from` are skipped.
+   */
+  constructor(cursor: number, count: number, mayBeShort: boolean, from = 0) {
     const isShort = isShortCursor(cursor);
-    this.cursor = isShort ? (cursor >>> 1) * CURSORS_PER_CELL : cursor;
+    this.cursor = Math.max(isShort ? (cursor >>> 1) * CURSORS_PER_CELL : cursor, firstCursorAtRingPosition(from));
     this.count = count;
     this.#start = this.cursor;
     this.#isShort = mayBeShort && (isShort || cursor === 0);

@@ -3,6 +3,7 @@ import { assert } from '@torc/base/assert';
 import { Glob } from '@torc/base/glob';
 import { COLLECTION_PAGE_VALUE_TYPE, TYPE_NAMES, type ValueType } from '@torc/base/record/value-type';
 import type { KeyVisitor, KeyWalkOptions, NextScanPageStart } from '@torc/node/store/key-walk';
+import type { RingPositionRange } from '@torc/wire/peer/messages';
 import type { KeyFilter } from '../acl/rights.ts';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -14,14 +15,16 @@ import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { clampToSafeInteger } from '../values/int64.ts';
 import { isHiddenByOwnWrite, keysCreatedByOwnWrites, SCAN_FAILED_ERROR } from './listing-overlay.ts';
+import { positionsMatching } from './pattern-positions.ts';
 import { type KeysPage, ScanPageBuilder } from './scan-page-builder.ts';
-import { defineAsyncCommandHandlers, MAX_RING_POSITION } from './walk.ts';
+import { defineAsyncCommandHandlers } from './walk.ts';
 import { keyListerForCurrentTransaction, aclReadableKeyFilter, defineWholeDatabaseHandlers } from './whole-database.ts';
 
 interface ScanOptions {
   readonly cursor: number;
   count: number;
   glob: Glob | undefined;
+  positions: RingPositionRange;
   /** The wanted type. `COLLECTION_PAGE_VALUE_TYPE` stands for an unknown type name, because no key has it. */
   type: ValueType | undefined;
   readonly isVisible: KeyFilter | undefined;
@@ -71,14 +74,14 @@ async function scanPage(call: Call, isExact: boolean): Promise<ReplyRenderer> {
   if (typeof asked === 'string') return renderError(asked);
   // SCAN never returns a cursor above 2^53. Treat such a cursor as the end of the scan.
   if (!Number.isSafeInteger(asked.cursor)) return render(END);
-  const builder = new ScanPageBuilder(asked.cursor, asked.count, !isExact);
+  const builder = new ScanPageBuilder(asked.cursor, asked.count, !isExact, asked.positions.from);
   const { db, ringHost } = call;
   if (ringHost !== undefined) return scanRing(call, ringHost, asked, builder, isExact);
   if (isExact && call.server.scanCursors.isForgotten(db, builder.cursor)) return renderError(FORGOTTEN_CURSOR);
   let page: KeysPage | undefined;
   while (page === undefined) {
     const keys: Uint8Array[] = [];
-    const end = await call.node.keys(db, localRange(call, builder), collector(asked, keys));
+    const end = await call.node.keys(db, localRange(call, asked, builder), collector(asked, keys));
     page = builder.add({ cursor: cursorAfter(call, end), keys });
   }
   return render(page);
@@ -91,10 +94,13 @@ async function scanRing(
   builder: ScanPageBuilder,
   isExact: boolean,
 ): Promise<ReplyRenderer> {
-  const { type } = asked;
+  const {
+    positions: { to },
+    type,
+  } = asked;
   const isForScript = call.origin.crossSlot !== undefined;
   const scope = isExact || isForScript ? undefined : scanScope?.of(call.db);
-  const request = { bucket: call.db, level: scanConsistencyLevelOf(call), isWanted: scope, type, isExact };
+  const request = { bucket: call.db, level: scanConsistencyLevelOf(call), to, isWanted: scope, type, isExact };
   let page: KeysPage | undefined;
   while (page === undefined) {
     const scanned = await ring.scan({ ...request, cursor: builder.cursor, count: builder.count });
@@ -122,20 +128,28 @@ function* scanInTransaction(call: Call): TimeSlicedSteps {
   const { reply } = call;
   const asked = parse(call);
   if (typeof asked === 'string') return reply.error(asked);
-  const builder = new ScanPageBuilder(asked.cursor, asked.count, true);
+  const builder = new ScanPageBuilder(asked.cursor, asked.count, true, asked.positions.from);
   let page = Number.isSafeInteger(asked.cursor) ? undefined : END;
   while (page === undefined) {
     const keys: Uint8Array[] = [];
-    const end = yield* keyListerForCurrentTransaction(call).list(localRange(call, builder), collector(asked, keys));
+    const end = yield* keyListerForCurrentTransaction(call).list(
+      localRange(call, asked, builder),
+      collector(asked, keys),
+    );
     page = builder.add({ cursor: cursorAfter(call, end), keys });
   }
   render(page)(reply);
 }
 
-function localRange({ db, server }: Call, { cursor, count }: ScanPageBuilder): KeyWalkOptions {
+function localRange(
+  { db, server }: Call,
+  { positions }: ScanOptions,
+  { cursor, count }: ScanPageBuilder,
+): KeyWalkOptions {
   const start = server.scanCursors.start(db, cursor);
   assert(start !== undefined, 'a cursor below 2^53 has a position');
-  return { from: start.position, to: MAX_RING_POSITION, afterKey: start.behind, maxKeys: count };
+  // The cursor of a scan with another pattern may lie beyond the positions of this one.
+  return { from: start.position, to: Math.max(positions.to, start.position), afterKey: start.behind, maxKeys: count };
 }
 
 /** Returns a visitor that adds copies of the wanted keys to `keys`. */
@@ -163,6 +177,7 @@ function parse(call: Call): ScanOptions | string {
     cursor,
     count: DEFAULT_KEYS_PER_SCAN_PAGE,
     glob: undefined,
+    positions: positionsMatching(undefined),
     type: undefined,
     isVisible: aclReadableKeyFilter(call),
   };
@@ -176,6 +191,7 @@ function parse(call: Call): ScanOptions | string {
     } else if (call.isWord(at, 'match')) {
       const glob = new Glob(args.bytes.slice(args.starts[at + 1], args.ends[at + 1]));
       asked.glob = glob.isAll ? undefined : glob;
+      asked.positions = positionsMatching(glob);
     } else if (call.isWord(at, 'type')) {
       const type = TYPE_NAMES.findIndex((name) => call.isWord(at + 1, name));
       asked.type = type < 0 ? COLLECTION_PAGE_VALUE_TYPE : (type as ValueType);

@@ -1,5 +1,4 @@
 /** Iterates over the keys of a database, on a standalone node and on a ring. */
-import { ringPositionOf } from '@torc/base/position';
 import type { Level, RejectedOutcome, RingApi } from '@torc/control/ring-api';
 import { firstCursorAtRingPosition } from '@torc/ring/scan/cursor';
 import type { KeyFilter } from '../acl/rights.ts';
@@ -27,30 +26,34 @@ export function defineAsyncCommandHandlers<Server extends ServicesForCommands = 
   };
 }
 
+interface KeyWalkScope {
+  /** The range of ring positions, inclusive. Default: all. */
+  readonly from?: number;
+  readonly to?: number;
+  /** Whether to visit the keys of the whole ring, even with `--key-scope node`. */
+  readonly ignoresKeyScope?: boolean;
+}
+
 /**
  * Visits the keys that the user may read, in ring order, until `visitor` returns true. A key's bytes are valid only
- * during the callback. If no end position `to` is given, only the keys selected by `--key-scope` are visited. Resolves
- * with an error reply if the scan fails.
+ * during the callback. Resolves with an error reply if the scan fails.
  */
 export async function forEachAclReadableKey(
   call: Call,
-  { from = 0, to }: { readonly from?: number; readonly to?: number },
+  { from = 0, to = MAX_RING_POSITION, ignoresKeyScope = false }: KeyWalkScope,
   visitor: KeyFilter,
   isVisible: KeyFilter | undefined = call.session.visibleKeys(call.db),
 ): Promise<ReplyRenderer | undefined> {
   const { db, ringHost, node } = call;
   const visit: KeyFilter = isVisible === undefined ? visitor : (...key) => isVisible(...key) && visitor(...key);
   if (ringHost === undefined) {
-    await node.keys(db, { from, to: to ?? MAX_RING_POSITION, maxKeys: Infinity }, (key) =>
-      visit(key.bytes, key.start, key.end),
-    );
+    await node.keys(db, { from, to, maxKeys: Infinity }, (key) => visit(key.bytes, key.start, key.end));
     return undefined;
   }
-  const take = (keys: readonly Uint8Array[]): boolean =>
-    keys.some((key) => (to !== undefined && ringPositionOf(key, 0, key.length) > to) || visit(key, 0, key.length));
-  const isWanted = to === undefined ? keyFilterForSlotsLedByThisNode(ringHost, db) : undefined;
+  const take = (keys: readonly Uint8Array[]): boolean => keys.some((key) => visit(key, 0, key.length));
+  const isWanted = ignoresKeyScope ? undefined : keyFilterForSlotsLedByThisNode(ringHost, db);
   const level = scanConsistencyLevelOf(call);
-  const failed = await scanRingKeys(call, ringHost.ring, { db, level, from, isWanted, take });
+  const failed = await scanRingKeys(call, ringHost.ring, { db, level, from, to, isWanted, take });
   return failed && renderRejectedRequest(failed);
 }
 
@@ -75,8 +78,9 @@ export interface RingScanOptions {
   readonly level: Level;
   /** The level at which the keys will be deleted, if the scan is for a flush. */
   readonly writeLevel?: Level;
-  /** The ring position (key hash) at which the scan starts. Default: 0. */
+  /** The range of ring positions, inclusive. Default: all. */
   readonly from?: number;
+  readonly to?: number;
   /** Selects the positions to scan. Default: all. */
   readonly isWanted?: RingPositionFilter | undefined;
   /** Receives each page in order, and returns true to stop. */
@@ -89,14 +93,14 @@ export interface RingScanOptions {
 export async function scanRingKeys(
   call: Call,
   ring: RingApi,
-  { db, level, writeLevel, from = 0, isWanted, take }: RingScanOptions,
+  { db, level, writeLevel, from = 0, to, isWanted, take }: RingScanOptions,
 ): Promise<RejectedOutcome | undefined> {
   const endMs = ring.monotonicMs() + MAX_WALK_MS;
   let cursor = firstCursorAtRingPosition(from);
   do {
     if (call.session.closing) return ENDED;
     if (ring.monotonicMs() >= endMs) return TOO_LONG;
-    const page = await ring.scan({ bucket: db, cursor, count: PAGE_KEYS, level, writeLevel, isWanted });
+    const page = await ring.scan({ bucket: db, cursor, to, count: PAGE_KEYS, level, writeLevel, isWanted });
     if (page.outcome === 'rejected') return page;
     if (await take(page.keys)) return undefined;
     cursor = page.cursor;

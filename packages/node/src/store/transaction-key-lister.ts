@@ -28,6 +28,8 @@ const BATCH_SKIPPED = 512;
 const YIELD_EVERY = { lookups: 8, comparisons: 1024 };
 
 export interface ListKeysOptions extends Omit<KeyWalkOptions, 'to'> {
+  /** The last position to read. Default: the last of the ring. */
+  readonly to?: number;
   /** Called for each expired key that is still stored, and that the transaction has not written. */
   readonly onExpired?: (key: EngineKey) => void;
 }
@@ -86,7 +88,8 @@ export class TransactionKeyLister {
     }
   }
 
-  *#listStored({ from, afterKey, maxKeys, onExpired }: ListKeysOptions, visit: KeyVisitor): Steps<NextScanPageStart> {
+  *#listStored(options: ListKeysOptions, visit: KeyVisitor): Steps<NextScanPageStart> {
+    const { from, to = Infinity, afterKey, maxKeys, onExpired } = options;
     const start = new Uint8Array(KEY_PREFIX_BYTES + (afterKey?.length ?? 0));
     writeKeyPrefix(start, 0, this.#db, from);
     start.set(afterKey ?? [], KEY_PREFIX_BYTES);
@@ -96,6 +99,7 @@ export class TransactionKeyLister {
     for (let wanted = Math.min(maxKeys + 1, BATCH_RECORDS); ; wanted = BATCH_RECORDS) {
       for (const one of stored.next(wanted, Math.min(BATCH_SKIPPED, maxDead - dead), this.#wallMs)) {
         const { key } = one;
+        if (key.position > to) return undefined;
         dead += one.skippedCount;
         if ((live >= maxKeys || dead >= maxDead) && key.position !== last) return { nextPosition: key.position };
         last = key.position;
@@ -132,9 +136,9 @@ export class TransactionKeyLister {
   }
 }
 
-function isWithin(key: EngineKey, { from, afterKey }: ListKeysOptions, end: NextScanPageStart): boolean {
+function isWithin(key: EngineKey, { from, to = Infinity, afterKey }: ListKeysOptions, end: NextScanPageStart): boolean {
   if (afterKey === undefined ? key.position < from : !isAfter(key, from, afterKey)) return false;
-  if (end === undefined) return true;
+  if (end === undefined) return key.position <= to;
   return 'place' in end ? !isAfter(key, end.place.position, end.place.key) : key.position < end.nextPosition;
 }
 

@@ -23,7 +23,7 @@ export const CURSORS_PER_RING_POSITION: number = 2 ** PLACE_BITS;
 /** The cursor that marks the end of a scan. It is greater than all others, and is sent to clients and peers as 0. */
 export const END_CURSOR: number = 2 ** 53;
 
-const LAST_POSITION = 0xffffffff;
+export const LAST_POSITION = 0xffffffff;
 
 export class Cursors {
   readonly #key0: number;

@@ -26,6 +26,7 @@ import {
   lastRingPositionInPartition,
   CURSORS_PER_RING_POSITION,
   isLocalCursor,
+  LAST_POSITION,
 } from './cursor.ts';
 import {
   confirmPartitionsHaveLeaders,
@@ -54,6 +55,8 @@ export interface ScanPageRequest {
   readonly bucket: number;
   /** The cursor returned with the previous page, or 0 to start a scan. */
   readonly cursor: number;
+  /** The ring position with which the scan ends. Default: the last. */
+  readonly to?: number | undefined;
   /** The approximate number of keys to return. */
   readonly count: number;
   readonly level: Level;
@@ -159,12 +162,12 @@ export class RingScan {
   }
 
   async #round(operation: ScanPageRequest, partitions: number, attempt: number): Promise<Page> {
-    const { bucket, count, cursor, isWanted } = operation;
+    const { bucket, count, cursor, isWanted, to: last = LAST_POSITION } = operation;
     const { cursors, leaders } = this.#deps;
     const shares = new Map<string, Source & { readonly ranges: RingPositionRange[] }>();
     let from = Math.floor(cursor / CURSORS_PER_RING_POSITION);
-    for (let left = partitions; left > 0 && firstCursorAtRingPosition(from) < END_CURSOR; left -= 1) {
-      const to = lastRingPositionInPartition(from, leaders.partitions.bitsOfDatabase(bucket));
+    for (let left = partitions; left > 0 && from <= last; left -= 1) {
+      const to = Math.min(lastRingPositionInPartition(from, leaders.partitions.bitsOfDatabase(bucket)), last);
       if (isWanted?.(from) !== false) {
         const source = this.#sourceOf(operation, from, attempt);
         const name = `${source.actor} ${source.fromAnyReplica}`;
@@ -182,7 +185,8 @@ export class RingScan {
         return this.#listOfType(actor, { kind: 'list-keys', bucket, fromAnyReplica, place, limit, ranges }, operation);
       }),
     );
-    const next = Math.min(firstCursorAtRingPosition(from), ...pages.map((page) => page.next));
+    const end = from > last ? END_CURSOR : firstCursorAtRingPosition(from);
+    const next = Math.min(end, ...pages.map((page) => page.next));
     const keys = pages
       .flatMap((page) => page.keys.map((key) => new EngineKey().pointAt(bucket, key, 0, key.length)))
       .filter((key) => cursors.of(key) < next)
@@ -190,7 +194,7 @@ export class RingScan {
     return {
       keys: keys.map(({ bytes }) => bytes),
       next,
-      isCut: next < firstCursorAtRingPosition(from),
+      isCut: next < end,
       failure: pages[0]?.failure,
     };
   }

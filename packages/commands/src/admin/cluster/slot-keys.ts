@@ -52,7 +52,7 @@ async function keysOfSlot(
   let foundBytes = 0;
   const failed = await forEachAclReadableKey(
     call,
-    { from, to: from + RING_POSITIONS_PER_SLOT - 1 },
+    { from, to: from + RING_POSITIONS_PER_SLOT - 1, ignoresKeyScope: true },
     (bytes, start, end) => {
       if (wanted > 0) found.push(bytes.slice(start, end));
       foundBytes += end - start;
