@@ -38,8 +38,10 @@ export interface ConnectOptions {
   readonly passwordFile?: string;
   /** Enables TLS. `true` verifies servers against the system's certificate authorities. */
   readonly tls?: boolean | TlsOptions | undefined;
-  /** The database number, as in Redis's `SELECT`. Default: 0. */
-  readonly bucket?: number;
+  /**
+   * The database: its number, as in Redis's `SELECT`, or its default name, `default` or `db1` to `db15`. Default: 0.
+   */
+  readonly bucket?: number | string;
   /** `readLevel` and `writeLevel` are the levels of calls that specify none. Default: the database's or node's. */
   readonly readLevel?: Level;
   readonly writeLevel?: Level;
@@ -91,7 +93,8 @@ export async function connectOnPlatform(
   options: Omit<ConnectOptions, 'passwordFile'>,
 ): Promise<Store> {
   const url = options.url === undefined ? undefined : parseRedisUrl(options.url);
-  const { nodes = url === undefined ? [] : [formatHostPort(url.host, url.port)], bucket = url?.bucket ?? 0 } = options;
+  const { nodes = url === undefined ? [] : [formatHostPort(url.host, url.port)] } = options;
+  const bucket = databaseNumberOf(options.bucket ?? url?.bucket ?? 0);
   const { user = url?.user, password = url?.password, tls = url?.isTls ?? false } = options;
   const { readLevel, writeLevel, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   const zone = options.zone ?? undefined;
@@ -100,9 +103,6 @@ export async function connectOnPlatform(
   }
   if (url?.isTls === true && tls === false)
     throw new TorcError('invalid', 'a rediss:// URL requires TLS, but the option tls is false');
-  if (!(Number.isInteger(bucket) && bucket >= 0 && bucket < 65_280)) {
-    throw new TorcError('invalid', 'the option bucket must be an integer from 0 to 65279');
-  }
   if (zone !== undefined && typeof zone !== 'string')
     throw new TorcError('invalid', 'the option zone must be a string');
   for (const level of [readLevel, writeLevel]) if (level !== undefined) checkConsistencyLevel(level);
@@ -126,4 +126,12 @@ export async function connectOnPlatform(
   const channel = new ClusterCommandChannel(platform, endpoints, new RetryBudget());
   const driver = new RedisCommandStoreDriver(channel, { readLevel, writeLevel, freshId, retryBlindWrites });
   return new Store(driver, platform.clock, { timeoutMs });
+}
+
+/** The names that `--bucket` gives are not looked up, because most users may not read the topology. */
+function databaseNumberOf(bucket: number | string): number {
+  const db =
+    typeof bucket === 'number' ? bucket : bucket === 'default' ? 0 : Number(/^db([1-9]|1[0-5])$/.exec(bucket)?.[1]);
+  if (Number.isInteger(db) && db >= 0 && db < 65_280) return db;
+  throw new TorcError('invalid', 'the option bucket must be an integer from 0 to 65279, "default", or "db1" to "db15"');
 }

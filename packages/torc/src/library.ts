@@ -32,7 +32,7 @@ export type { ScriptValue } from '@torc/client/api/script-value';
 export type { Message, Subscription } from '@torc/client/api/subscription';
 export type { IncrementOptions, Transaction } from '@torc/client/api/views/atomic/transaction';
 export type { WatchOptions } from '@torc/client/api/key-wait';
-export type { JsonPutOptions, JsonView, UpdateOptions } from '@torc/client/api/views/json-view';
+export type { EntriesOptions, JsonPutOptions, JsonView, UpdateOptions } from '@torc/client/api/views/json-view';
 export type { ExpiryOptions, PutManyOptions } from '@torc/client/api/views/backend';
 export { InvalidValue } from '@torc/client/api/views/codec/invalid-value';
 export type { EncodedViewOptions, ViewOptions } from '@torc/client/api/views/codec/json-codec';
@@ -41,4 +41,20 @@ export type { CollectionView } from '@torc/client/api/views/collection-view';
 export type { HashView } from '@torc/client/api/views/hash-view';
 export type { ListView, PopOptions } from '@torc/client/api/views/list-view';
 export type { SetView } from '@torc/client/api/views/set-view';
-export type { RangeOptions, RankOptions, ScoredMember, SortedSetView } from '@torc/client/api/views/sorted-set-view';
+export type {
+  MemberRangeOptions,
+  RangeOptions,
+  RankOptions,
+  ScoredMember,
+  SliceOptions,
+  SortedSetView,
+} from '@torc/client/api/views/sorted-set-view';
+export type {
+  AppendOptions,
+  FollowOptions,
+  StreamEntry,
+  StreamInTransaction,
+  StreamRangeOptions,
+  StreamView,
+} from '@torc/client/api/views/stream-view';
+export type { Bounds } from '@torc/client/api/views/bounds';

@@ -1,5 +1,5 @@
 /**
- * Waits until a key is in some state, for `watch` and for blocking pops. The node reports changes as it does for
+ * Waits until a key is in some state, for `watch`, `follow` and blocking pops. The node reports changes as it does for
  * client-side caching. A report only prompts a read, and the key is also read at intervals, so a lost report causes a
  * delay but never a wrong result. The wait itself writes nothing, so it can be cut short at any time.
  */
@@ -28,7 +28,7 @@ export interface WatchOptions extends Pick<CallOptions, 'level'> {
   readonly signal?: AbortSignal;
 }
 
-const WATCH_OPTIONS: KnownOptions<WatchOptions> = { level: 'other', signal: 'other' };
+export const WATCH_OPTIONS: KnownOptions<WatchOptions> = { level: 'other', signal: 'other' };
 
 export class KeyWait {
   readonly #calls: StoreCalls;
@@ -131,18 +131,31 @@ export function watchKey<T>(
   options: WatchOptions,
 ): AsyncGenerator<T | undefined, void, undefined> {
   warnOfIgnoredOptions('watch', options, WATCH_OPTIONS);
+  return endlessIteration(options.signal, (signal) => valuesOf(prepare(), { ...options, signal }));
+}
+
+/** The first `next` calls `begin`. Its signal fires with the caller's, and when the consumer leaves the loop. */
+export function endlessIteration<T>(
+  signal: AbortSignal | undefined,
+  begin: (signal: AbortSignal) => AsyncGenerator<T, void, undefined>,
+): AsyncGenerator<T, void, undefined> {
   const controller = new AbortController();
   const abort = (): void => controller.abort();
-  async function* values(): AsyncGenerator<T | undefined, void, undefined> {
-    if (options.signal?.aborted === true) abort();
-    options.signal?.addEventListener('abort', abort);
+  async function* values(): AsyncGenerator<T, void, undefined> {
+    if (signal?.aborted === true) abort();
+    signal?.addEventListener('abort', abort);
     try {
-      yield* valuesOf(prepare(), { ...options, signal: controller.signal });
+      yield* begin(controller.signal);
     } finally {
-      options.signal?.removeEventListener('abort', abort);
+      signal?.removeEventListener('abort', abort);
     }
   }
   return cancellable(values(), abort);
+}
+
+/** An abort, or the closing of the store, ends such an iteration without an error. */
+export function isEndOfIteration(error: unknown, calls: StoreCalls): boolean {
+  return error instanceof TorcError && (error.code === 'aborted' || calls.isClosed);
 }
 
 async function* valuesOf<T>(
@@ -164,7 +177,6 @@ async function* valuesOf<T>(
       yield last?.value ? await new Deadline(calls, options).limit(watched.decode(last.value)) : undefined;
     }
   } catch (error) {
-    const isEnded = error instanceof TorcError && (error.code === 'aborted' || calls.isClosed);
-    if (!isEnded) throw error;
+    if (!isEndOfIteration(error, calls)) throw error;
   }
 }

@@ -28,6 +28,7 @@ import { ListView } from './views/list-view.ts';
 import { SetView } from './views/set-view.ts';
 import { SortedSetView } from './views/sorted-set-view.ts';
 import { StoreBackend } from './views/store-backend.ts';
+import { StreamView } from './views/stream-view.ts';
 
 export interface GetOptions extends CallOptions {
   /** Merges siblings into one value. Without a resolver, a key with several values fails with `conflict`. */
@@ -154,6 +155,13 @@ export class Store {
   list<T = unknown, Input = T>(key: string, options?: ViewOptions<T, Input>): ListView<T, Input>;
   list<T, Input>(key: string, options: ViewOptions<T, Input> = {}): ListView<T, Input> {
     return new ListView(this.#backend, key, new JsonCodec(options, 'a list'));
+  }
+
+  /** Returns a view of a stream whose entries are JSON. */
+  stream<T, Stored = unknown>(key: string, options: EncodedViewOptions<T, Stored>): StreamView<T>;
+  stream<T = unknown, Input = T>(key: string, options?: ViewOptions<T, Input>): StreamView<T, Input>;
+  stream<T, Input>(key: string, options: ViewOptions<T, Input> = {}): StreamView<T, Input> {
+    return new StreamView(this.#backend, key, new JsonCodec(options, 'a stream'));
   }
 
   /** Returns a view of a set of strings. To write a value, use `put`. */

@@ -156,9 +156,12 @@ describe('request routing', () => {
   });
 
   it('SELECT is sent before any other command on a new connection', async () => {
-    const { platform, store } = await begin(([name]) => (name === 'SELECT' ? '+OK\r\n' : ABSENT), { bucket: 4 });
-    await platform.drive(store.get('foo'));
-    assert.deepEqual(commands(platform), ['b:2 SELECT 4', 'b:2 TORC.GET foo MET']);
+    for (const bucket of [4, 'db4']) {
+      const { platform, store } = await begin(([name]) => (name === 'SELECT' ? '+OK\r\n' : ABSENT), { bucket });
+      await platform.drive(store.get('foo'));
+      assert.deepEqual(commands(platform), ['b:2 SELECT 4', 'b:2 TORC.GET foo MET']);
+      await assert.rejects(connectOnPlatform(platform, { nodes: [A], bucket: 'carts' }), { code: 'invalid' });
+    }
   });
 
   it('a scan follows its cursor, and its prefix is taken literally', async () => {

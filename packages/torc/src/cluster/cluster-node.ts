@@ -16,7 +16,7 @@ import { InProcessRuntime } from '@torc/server/in-process-runtime';
 import type { MemoryNetwork } from '@torc/server/ports/transport-memory';
 import { RedisCommandStoreDriver } from '@torc/client/driver/command-driver';
 import { LIBRARY_ADVICE } from '../embedded/advice.ts';
-import { requireBucketByName } from '../embedded/buckets.ts';
+import { requireBucket } from '../embedded/buckets.ts';
 import { batchListenerFor, createEmbeddedCommandChannel, EmbeddedNode } from '../embedded/embedded-node.ts';
 import { throwLoadError, toStartError } from '../embedded/failures.ts';
 import { keepAliveUntil } from '../embedded/keep-alive.ts';
@@ -69,11 +69,11 @@ export class ClusterNode {
     return this.#state;
   }
 
-  /** Returns the store for the named bucket on this node. */
-  bucket(name: string): Store {
+  /** Returns the store for a bucket on this node, by name or number. */
+  bucket(name: string | number): Store {
     const { buckets, storeOptions } = this.#parts;
     const channel = createEmbeddedCommandChannel(
-      requireBucketByName(buckets, name).db,
+      requireBucket(buckets, name).db,
       () => this.#requireRunning().embedded,
     );
     return new Store(

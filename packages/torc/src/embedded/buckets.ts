@@ -1,4 +1,4 @@
-/** Applies the application's bucket options to the default buckets, and looks buckets up by name. */
+/** Applies the application's bucket options to the default buckets, and looks buckets up. */
 import { TorcError } from '@torc/client/api/errors';
 import { type KnownOptions, warnOfIgnoredOptions } from '@torc/client/api/options';
 import { bucketsWithDefaults, type Bucket } from '@torc/node/bucket';
@@ -29,9 +29,9 @@ export function resolveBucketOptions(given: readonly BucketOptions[]): readonly 
   return buckets;
 }
 
-/** Returns the bucket (database) with this name. Throws a `TorcError` with the code `invalid` if there is none. */
-export function requireBucketByName(buckets: readonly Bucket[], name: string): Bucket {
-  const bucket = buckets.find((one) => one.name === name);
+/** Returns the bucket (database) with this name or number. Throws `invalid` if there is none. */
+export function requireBucket(buckets: readonly Bucket[], name: string | number): Bucket {
+  const bucket = buckets.find((one) => one.name === name || one.db === name);
   if (bucket !== undefined) return bucket;
   throw new TorcError(
     'invalid',

@@ -19,7 +19,7 @@ import { toStartError } from './failures.ts';
 import { keepAliveUntil } from './keep-alive.ts';
 import { type Listening, loopbackAddressOf, type ListenOptions, validatedListenPort } from './listening.ts';
 import { invalidOption, requireValidDirectory, requireValidTimeout } from './option-checks.ts';
-import { requireBucketByName, resolveBucketOptions, type BucketOptions } from './buckets.ts';
+import { requireBucket, resolveBucketOptions, type BucketOptions } from './buckets.ts';
 
 export interface OpenOptions {
   /**
@@ -28,8 +28,8 @@ export interface OpenOptions {
    * pass them every time you call `open`.
    */
   readonly buckets?: readonly BucketOptions[];
-  /** Name of the bucket that the returned store uses. Default: `default`. */
-  readonly bucket?: string;
+  /** The name or number of the bucket that the returned store uses. Default: `default`, which is 0. */
+  readonly bucket?: string | number;
   /** Timeout of a call in ms. Default: 5,000. */
   readonly timeoutMs?: number;
   /**
@@ -111,7 +111,7 @@ export class Torc extends Store {
     warnOfIgnoredOptions('open', options, OPEN_OPTIONS);
     requireValidTimeout(options.timeoutMs);
     const buckets = resolveBucketOptions(options.buckets ?? []);
-    const bucket = requireBucketByName(buckets, options.bucket ?? 'default');
+    const bucket = requireBucket(buckets, options.bucket ?? 'default');
     const started = await (directory === undefined
       ? startInMemory(buckets, options)
       : startOnDisk(directory, buckets, options));
@@ -119,13 +119,13 @@ export class Torc extends Store {
   }
 
   /**
-   * Returns the store for the named bucket (database). Closing that store leaves the node open, but closing the node
+   * Returns the store for a bucket (database), by name or number. Closing it leaves the node open, but closing the node
    * also closes the store.
    */
-  bucket(name: string): Store {
+  bucket(name: string | number): Store {
     const { options, buckets } = this.#opened;
     const driver = new RedisCommandStoreDriver(
-      createEmbeddedCommandChannel(requireBucketByName(buckets, name).db, () => nodeOf(this.#opened)),
+      createEmbeddedCommandChannel(requireBucket(buckets, name).db, () => nodeOf(this.#opened)),
     );
     return new Store(driver, NODE_JS_CLOCK, options);
   }

@@ -10,8 +10,14 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { type Cluster, cluster, open, type Torc } from 'torc';
 import { connect } from 'torc/client';
 import { describeTypedStore, promptly } from './conformance.ts';
+import { describeOrderedViews } from './ordered-views.ts';
 
 const timeoutMs = 30_000;
+
+function describeViews(newStore: Parameters<typeof describeTypedStore>[0]): void {
+  describe('views', () => describeTypedStore(newStore));
+  describe('ordered views', () => describeOrderedViews(newStore));
+}
 
 describe('a standalone node', () => {
   let folder: string;
@@ -21,8 +27,8 @@ describe('a standalone node', () => {
     torc = await open(folder, { timeoutMs });
   });
   after(() => torc.close().then(() => rm(folder, { recursive: true })));
-  describe('embedded', () => describeTypedStore(() => torc.bucket('default')));
-  describe('over the network', () => describeTypedStore(async () => connect({ ...(await torc.listen()), timeoutMs })));
+  describe('embedded', () => describeViews(() => torc.bucket('default')));
+  describe('over the network', () => describeViews(async () => connect({ ...(await torc.listen()), timeoutMs })));
 });
 
 describe('a ring', () => {
@@ -39,8 +45,8 @@ describe('a ring', () => {
     ['sharded', 'default', 0],
     ['unsharded', 'db1', 1],
   ] as const) {
-    describe(`${layout}, embedded`, () => describeTypedStore(() => ring.node(1 + (turn++ % 3)).bucket(name)));
-    describe(`${layout}, over the network`, () => describeTypedStore(() => connect({ url, bucket, timeoutMs })));
+    describe(`${layout}, embedded`, () => describeViews(() => ring.node(1 + (turn++ % 3)).bucket(name)));
+    describe(`${layout}, over the network`, () => describeViews(() => connect({ url, bucket, timeoutMs })));
   }
 
   it('watches and waiting pops reach the latest state after the loss of each node', async () => {

@@ -92,6 +92,10 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
         expected,
       );
     }
+    await accounts.put('eve', { balance: 1 });
+    const skipped: string[] = [];
+    const valid = await collect(accounts.entries({ onInvalid: ({ key }, id) => skipped.push(key, id) }));
+    assert.deepEqual([valid, skipped], [[['eve', { balance: 1 }]], ['account:ada', 'ada']]);
     await assert.rejects(accounts.put('bob', { balance: 0.5 }), InvalidValue);
     await assert.rejects(store.json().put('account:bob', new Map()), InvalidValue);
     assert.equal(await accounts.has('bob'), false);

@@ -3,12 +3,14 @@ import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { open, type Torc } from 'torc';
 import { collect, describeTypedStore, times } from './conformance.ts';
+import { describeOrderedViews } from './ordered-views.ts';
 
 describe('a store in memory', () => {
   let torc: Torc;
   before(async () => void (torc = await open({ timeoutMs: 30_000 })));
   after(() => torc.close());
-  describeTypedStore(() => torc.bucket('default'));
+  describe('views', () => describeTypedStore(() => torc.bucket('default')));
+  describe('ordered views', () => describeOrderedViews(() => torc.bucket(0)));
 });
 
 it('stores in memory share no data, and take the options of other stores', async () => {

@@ -1,4 +1,4 @@
-/** The operations that the views of a hash, a list, a set and a sorted set have in common. */
+/** The operations that the views of a hash, a list, a set, a sorted set and a stream have in common. */
 import { CALL_OPTIONS, type CallOptions } from '../call.ts';
 import { warnOfIgnoredOptions } from '../options.ts';
 import type { ScriptValue } from '../script-value.ts';

@@ -22,6 +22,11 @@ export function integerWord(name: string, value: number): string {
   throw new TorcError('invalid', `${name} must be a safe integer`);
 }
 
+export function countWord(name: string, count: number): string {
+  if (Number.isSafeInteger(count) && count >= 0) return String(count);
+  throw new TorcError('invalid', `${name} must be an integer, and must not be negative`);
+}
+
 export function scoreWord(name: string, score: number): string {
   if (typeof score !== 'number' || Number.isNaN(score)) throw new TorcError('invalid', `${name} must be a number`);
   return String(score).replace('Infinity', 'inf');

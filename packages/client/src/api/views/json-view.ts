@@ -17,6 +17,7 @@ import {
 } from './backend.ts';
 import { durationWord, entriesOf, expiryWords } from './command-words.ts';
 import { bytesIn } from './replies.ts';
+import { InvalidValue } from './codec/invalid-value.ts';
 import type { JsonCodec } from './codec/json-codec.ts';
 import { PageSizer } from './page-sizer.ts';
 
@@ -27,6 +28,14 @@ export interface JsonPutOptions extends CallOptions, ExpiryOptions {
 }
 
 const PUT_OPTIONS: KnownOptions<JsonPutOptions> = { ifAbsent: 'boolean', ...WRITE_OPTIONS };
+
+/** The options of `JsonView.entries`. */
+export interface EntriesOptions extends CallOptions {
+  /** Is called for each stored value that is invalid, which is then skipped. By default, one ends the iteration. */
+  readonly onInvalid?: (error: InvalidValue, id: string) => void;
+}
+
+const ENTRIES_OPTIONS: KnownOptions<EntriesOptions> = { onInvalid: 'other', ...CALL_OPTIONS };
 
 /** The options of `JsonView.update`. Without an expiry, the key keeps the one that it has. */
 export interface UpdateOptions extends CallOptions, ExpiryOptions {}
@@ -142,8 +151,8 @@ export class JsonView<T, Input = T> {
    * Iterates over the ids and values in no particular order, one page at a time. It scans the whole database, and skips
    * keys that hold collections. The timeout applies to each page.
    */
-  async *entries(options: CallOptions = {}): AsyncGenerator<[id: string, value: T], void, undefined> {
-    warnOfIgnoredOptions('entries', options, CALL_OPTIONS);
+  async *entries(options: EntriesOptions = {}): AsyncGenerator<[id: string, value: T], void, undefined> {
+    warnOfIgnoredOptions('entries', options, ENTRIES_OPTIONS);
     const store = this.#backend.store('entries');
     const prefix = bytesOf('prefix', this.prefix);
     const sizer = new PageSizer();
@@ -152,8 +161,8 @@ export class JsonView<T, Input = T> {
         const replies = await sizer.fetch((count) => store.readMany(keys.slice(at, at + count), options));
         for (const reply of replies) {
           const id = utf8TextOf((keys[at++] as Uint8Array).subarray(prefix.length));
-          if (id !== undefined && reply !== null)
-            yield [id, (await store.deadline(options).limit(this.#decode(reply, id))) as T];
+          const entry = id === undefined || reply === null ? undefined : await this.#entryOf(id, reply, options);
+          if (entry !== undefined) yield entry;
         }
       }
     }
@@ -171,6 +180,17 @@ export class JsonView<T, Input = T> {
   /** Returns this view as a part of a transaction. Only calls on the returned view belong to the transaction. */
   in(transaction: Transaction): Omit<JsonView<T, Input>, 'entries' | 'watch' | 'in'> {
     return new JsonView(transaction.backendFor(this.#backend), this.prefix, this.#codec);
+  }
+
+  /** Returns `undefined` for an invalid value that has been reported. */
+  async #entryOf(id: string, reply: ScriptValue, options: EntriesOptions): Promise<[string, T] | undefined> {
+    try {
+      return [id, (await this.#backend.deadline(options).limit(this.#decode(reply, id))) as T];
+    } catch (error) {
+      if (!(error instanceof InvalidValue) || options.onInvalid === undefined) throw error;
+      options.onInvalid(error, id);
+      return undefined;
+    }
   }
 
   #setCommand(id: string, value: Input, options: readonly string[]): PendingCommand {

@@ -4,8 +4,9 @@ import { CALL_OPTIONS, type CallOptions } from '../call.ts';
 import { type KnownOptions, warnOfIgnoredOptions } from '../options.ts';
 import { TorcError } from '../errors.ts';
 import type { ViewBackend, Word } from './backend.ts';
-import { nameBytes, scoreWord } from './command-words.ts';
-import { listIn, pairsOf, scoreIn } from './replies.ts';
+import { type Bound, type Bounds, BOUNDS_OPTIONS, crossedBounds, type Order, parseBounds } from './bounds.ts';
+import { countWord, nameBytes, scoreWord } from './command-words.ts';
+import { listIn, pairsOf, scoreIn, textIn } from './replies.ts';
 import { CollectionView } from './collection-view.ts';
 
 /** The options of `SortedSetView.rank`. */
@@ -14,26 +15,50 @@ export interface RankOptions extends CallOptions {
   readonly reverse?: boolean;
 }
 
-/** The options of `SortedSetView.range`. */
-export interface RangeOptions extends RankOptions {
-  /** The lowest score to return. Default: `-Infinity`. */
-  readonly min?: number;
-  /** The highest score to return. Default: `Infinity`. */
-  readonly max?: number;
+/** The part of a range that is returned. */
+export interface SliceOptions extends RankOptions {
   /** The number of matching members to skip. Default: 0. */
   readonly offset?: number;
   /** The maximum number of members to return. Default: all. */
   readonly limit?: number;
 }
 
+/** The options of `SortedSetView.range`. */
+export interface RangeOptions extends SliceOptions {
+  /** The lowest score to return. Default: `-Infinity`. */
+  readonly min?: number;
+  /** The highest score to return. Default: `Infinity`. */
+  readonly max?: number;
+  /** Returns only higher scores. It replaces `min`. */
+  readonly gt?: number | undefined;
+  /** Returns only lower scores. It replaces `max`. */
+  readonly lt?: number | undefined;
+}
+
+/** The options of `SortedSetView.rangeByMember`. Its bounds are members, which are compared by their UTF-8 bytes. */
+export interface MemberRangeOptions extends SliceOptions, Bounds {
+  /** Returns only the members that start with this text. */
+  readonly prefix?: string;
+}
+
 const RANK_OPTIONS: KnownOptions<RankOptions> = { reverse: 'boolean', ...CALL_OPTIONS };
+const SLICE_OPTIONS: KnownOptions<SliceOptions> = { offset: 'other', limit: 'other', ...RANK_OPTIONS };
 const RANGE_OPTIONS: KnownOptions<RangeOptions> = {
   min: 'other',
   max: 'other',
-  offset: 'other',
-  limit: 'other',
-  ...RANK_OPTIONS,
+  gt: 'other',
+  lt: 'other',
+  ...SLICE_OPTIONS,
 };
+const MEMBER_RANGE_OPTIONS: KnownOptions<MemberRangeOptions> = { prefix: 'other', ...BOUNDS_OPTIONS, ...SLICE_OPTIONS };
+
+const MEMBER_ORDER: Order<Uint8Array> = {
+  parse: (member) => nameBytes('member', member),
+  compare: (a, b) => Buffer.compare(a, b),
+};
+
+/** No UTF-8 text contains this byte. */
+const ABOVE_ALL_TEXT = Uint8Array.of(0xff);
 
 /** A member of a sorted set, with its score. */
 export interface ScoredMember<Member extends string = string> {
@@ -88,15 +113,19 @@ export class SortedSetView<Member extends string = string> extends CollectionVie
   /** Returns members in order, in one reply. For example, `{ reverse: true, limit: 10 }` gives the ten highest. */
   async range(options: RangeOptions = {}): Promise<ScoredMember<Member>[]> {
     warnOfIgnoredOptions('range', options, RANGE_OPTIONS);
-    const { min = -Infinity, max = Infinity, offset = 0, limit } = options;
-    if (![offset, limit ?? 0].every((count) => Number.isSafeInteger(count) && count >= 0)) {
-      throw new TorcError('invalid', 'offset and limit must be integers, and must not be negative');
-    }
-    const [low, high] = [scoreWord('min', min), scoreWord('max', max)];
-    const bounds = options.reverse === true ? [high, low, 'BYSCORE', 'REV'] : [low, high, 'BYSCORE'];
-    const args = [...bounds, 'LIMIT', String(offset), String(limit ?? -1), 'WITHSCORES'];
+    const args = [...rangeWords(scoreBoundWords(options), 'BYSCORE', options), 'WITHSCORES'];
     const pairs = pairsOf(listIn(await this.read('ZRANGE', args, options)));
     return pairs.map(([member, score]) => ({ member: member as Member, score: scoreIn(score) }));
+  }
+
+  /**
+   * Returns members in the order of their bytes, in one reply. **All members must have the same score**, or else the
+   * result is undefined, as in Redis. To get the next page, pass the last member as `gt`, or with `reverse` as `lt`.
+   */
+  async rangeByMember(options: MemberRangeOptions = {}): Promise<Member[]> {
+    warnOfIgnoredOptions('rangeByMember', options, MEMBER_RANGE_OPTIONS);
+    const reply = await this.read('ZRANGE', rangeWords(memberBoundWords(options), 'BYLEX', options), options);
+    return listIn(reply).map((member) => textIn(member) as Member);
   }
 
   /** Iterates over the members and scores one page at a time. Unlike `range`, it has no particular order. */
@@ -111,4 +140,40 @@ export class SortedSetView<Member extends string = string> extends CollectionVie
   in(transaction: Transaction): Omit<SortedSetView<Member>, 'entries' | 'in'> {
     return new SortedSetView<Member>(transaction.backendFor(this.backend), this.key);
   }
+}
+
+function rangeWords([low, high]: readonly [Word, Word], by: 'BYSCORE' | 'BYLEX', options: SliceOptions): Word[] {
+  const { offset = 0, limit, reverse } = options;
+  const slice = [
+    'LIMIT',
+    countWord('offset', offset),
+    limit === undefined || limit === null ? '-1' : countWord('limit', limit),
+  ];
+  return reverse === true ? [high, low, by, 'REV', ...slice] : [low, high, by, ...slice];
+}
+
+/** Crossed values of `min` and `max` give an empty range, because earlier releases have accepted them. */
+function scoreBoundWords({ min, max, gt, lt }: RangeOptions): [Word, Word] {
+  if ((gt !== undefined && min !== undefined) || (lt !== undefined && max !== undefined))
+    throw new TorcError('invalid', 'gt cannot be used together with min, nor lt with max');
+  const [low, high] = [gt ?? min ?? -Infinity, lt ?? max ?? Infinity];
+  if ((gt ?? lt) !== undefined && low > high) throw crossedBounds();
+  return [
+    gt === undefined ? scoreWord('min', low) : `(${scoreWord('gt', gt)}`,
+    lt === undefined ? scoreWord('max', high) : `(${scoreWord('lt', lt)}`,
+  ];
+}
+
+function memberBoundWords(options: MemberRangeOptions): [Word, Word] {
+  const [lower, upper] = parseBounds(options, MEMBER_ORDER);
+  const first = nameBytes('prefix', options.prefix ?? '');
+  const last = Buffer.concat([first, ABOVE_ALL_TEXT]);
+  const wordOf = ({ value, isExclusive }: Bound<Uint8Array>): Word =>
+    Buffer.concat([Buffer.from(isExclusive ? '(' : '['), value]);
+  return [
+    wordOf(
+      lower !== undefined && Buffer.compare(lower.value, first) >= 0 ? lower : { value: first, isExclusive: false },
+    ),
+    wordOf(upper !== undefined && Buffer.compare(upper.value, last) < 0 ? upper : { value: last, isExclusive: true }),
+  ];
 }

@@ -17,7 +17,7 @@ import { conditionalSet, whenPrepared } from '../command-words.ts';
 import { bytesIn } from '../replies.ts';
 import type { StoreBackend } from '../store-backend.ts';
 import { Draft } from './draft.ts';
-import { commitWords, isCommitted, type RecordedRead } from './scripts.ts';
+import { commitWords, hasKey, isCommitted, type RecordedRead } from './scripts.ts';
 
 const NOT_AWAITED =
   "the transaction's function returned before its operations had ended, so nothing was written: await each of them";
@@ -68,7 +68,7 @@ export class Attempt implements ViewBackend {
       throw outcome.error;
     const writes = 'error' in outcome ? [] : this.draft.writes;
     const reads = this.#busiestReadFirst();
-    const key = (reads[0] ?? writes[0])?.command[1];
+    const key = (reads[0] ?? writes.find(({ command }) => hasKey(command)) ?? writes[0])?.command[1];
     if (key !== undefined) {
       const access = writes.length === 0 ? 'current-read' : 'write';
       // A node runs the commits across slots of one connection in sequence.

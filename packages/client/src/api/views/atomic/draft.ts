@@ -114,6 +114,11 @@ export class Draft {
         if (element !== null) this.#changeCollection(command, 'list');
         return element;
       }
+      case 'XADD':
+        return this.#changeCollection(command, 'stream');
+      case 'PUBLISH':
+        this.#defer(command, undefined);
+        return null;
       default:
         // LPUSH, RPUSH and LTRIM.
         return this.#changeCollection(command, 'list');

@@ -15,22 +15,28 @@ import { textIn } from '../replies.ts';
  *   ARGV    := list(read) list(write)
  *   read    := command list(item of the reply)
  *   write   := command type
- *   command := name, index into KEYS, list(argument)
+ *   command := name, index into KEYS or 0, list(argument)
  *
- * A list starts with its length. A null reply has no item, and a number or a string has one.
+ * A list starts with its length. A null reply has no item, a number or a string has one, and nested arrays are
+ * flattened.
  */
 const COMMIT = `local at = 0
 local function word() at = at + 1 return ARGV[at] end
 local function command()
   local words = {word()}
   words[2] = KEYS[tonumber(word())]
-  for i = 1, tonumber(word()) do words[i + 2] = word() end
+  for _ = 1, tonumber(word()) do words[#words + 1] = word() end
   return words
+end
+local function flatten(reply, items)
+  if type(reply) ~= 'table' then items[#items + 1] = reply or nil return items end
+  for _, item in ipairs(reply) do flatten(item, items) end
+  return items
 end
 for _ = 1, tonumber(word()) do
   local reply = redis.pcall(unpack(command()))
-  if type(reply) ~= 'table' then reply = {reply or nil} end
-  if reply.err then return reply.err:find('^WRONGTYPE') and 0 or reply end
+  if type(reply) == 'table' and reply.err then return reply.err:find('^WRONGTYPE') and 0 or reply end
+  reply = flatten(reply, {})
   if #reply ~= tonumber(word()) then return 0 end
   for i = 1, #reply do if tostring(reply[i]) ~= word() then return 0 end end
 end
@@ -61,8 +67,11 @@ local sum = redis.pcall('INCRBY', KEYS[1], ARGV[1])
 if type(sum) == 'number' then redis.call('PEXPIRE', KEYS[1], ARGV[2], 'NX') end
 return sum`;
 
+/** The deepest reply is that of XRANGE: entries, each with an id and an array of fields. */
+const MAX_REPLY_DEPTH = 3;
+
 /** The type of a key, as `TYPE` reports it. */
-export type KeyType = 'none' | 'string' | 'hash' | 'list' | 'set' | 'zset';
+export type KeyType = 'none' | 'string' | 'hash' | 'list' | 'set' | 'zset' | 'stream';
 
 export interface RecordedRead {
   readonly command: KeyCommand;
@@ -75,19 +84,26 @@ export interface DeferredWrite {
   readonly type: KeyType | undefined;
 }
 
+/** The second word of `PUBLISH` is a channel. */
+export function hasKey([name]: KeyCommand): boolean {
+  return name !== 'PUBLISH';
+}
+
 /** Returns the call of the commit script. All keys are declared, so that a ring can lock them at once. */
 export function commitWords(reads: readonly RecordedRead[], writes: readonly DeferredWrite[]): Word[] {
   const keys: Uint8Array[] = [];
   const indexes = new Map<string, number>();
   const args: Word[] = [String(reads.length)];
-  const addCommand = ([name, key, ...rest]: KeyCommand): void => {
+  const addCommand = (command: KeyCommand): void => {
+    const [name, key, ...rest] = command;
+    if (!hasKey(command)) return void args.push(name, '0', String(1 + rest.length), key, ...rest);
     const keyName = bytesToMapKey(key);
     if (!indexes.has(keyName)) indexes.set(keyName, keys.push(key));
     args.push(name, String(indexes.get(keyName)), String(rest.length), ...rest);
   };
   for (const { command, reply } of reads) {
     addCommand(command);
-    const items = [reply ?? []].flat() as (Uint8Array | string | number)[];
+    const items = ([reply ?? []] as unknown[]).flat(MAX_REPLY_DEPTH) as (Uint8Array | string | number)[];
     args.push(String(items.length));
     for (const item of items) args.push(isByteArray(item) ? item : String(item));
   }

@@ -58,6 +58,11 @@ export class Transaction {
     return Number(sum);
   }
 
+  /** Publishes a message if the transaction commits, once its writes can be read. It arrives at most once. */
+  async publish(channel: Bytes, message: Bytes): Promise<void> {
+    await this.#attempt.write(() => ['PUBLISH', bytesOf('channel', channel), bytesOf('message', message)]);
+  }
+
   /** Returns the backend for a view that so far uses `current`. @internal */
   backendFor(current: ViewBackend): ViewBackend {
     if (current.store('in') === this.#attempt.owner) return this.#attempt;

@@ -13,7 +13,7 @@ export class InvalidValue extends TorcError {
   override readonly name: string = 'InvalidValue';
   /** The whole key, including the prefix of its view. */
   readonly key: string;
-  /** The reasons why the value is invalid. For a value in a hash, each issue's `path` starts with the field name. */
+  /** The reasons why the value is invalid. Each issue's `path` starts with a hash's field, or a stream entry's id. */
   readonly issues: readonly SchemaIssue[];
   /** The stored text, if the value was read. After a pop, this is the only copy of the element. */
   readonly text: string | undefined;
@@ -31,7 +31,7 @@ export class InvalidValue extends TorcError {
 /** The location of a value, for errors. */
 export interface Place {
   readonly key: string;
-  /** The field, if the key holds a hash. */
+  /** The field of a hash, or the id of a stream's entry. */
   readonly field?: string | undefined;
 }
 

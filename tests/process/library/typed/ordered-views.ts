@@ -1,0 +1,127 @@
+/** Ranges of sorted sets, streams and transactional messages, which are the same for every form of store and layout. */
+import assert from 'node:assert/strict';
+import { afterEach, beforeEach, it } from 'node:test';
+import type { Store, StreamRangeOptions } from 'torc';
+import { z } from 'zod';
+import { collect, promptly, times } from './conformance.ts';
+
+const INVALID = { code: 'invalid' };
+
+/** Declares the tests. Each call of `newStore` must return another `Store` object for the same database. */
+export function describeOrderedViews(newStore: () => Store | Promise<Store>): void {
+  let store: Store;
+  let other: Store;
+  beforeEach(async () => {
+    [store, other] = [await newStore(), await newStore()];
+    await store.command(['FLUSHDB']);
+  });
+  afterEach(() => Promise.all([store.close(), other.close()]));
+
+  it('a range of scores can exclude its bounds', async () => {
+    const scores = store.sortedSet('z');
+    await Promise.all(['a', 'b', 'c', 'd'].map((member, at) => scores.put(member, at)));
+    const members = async (...args: Parameters<typeof scores.range>): Promise<string> =>
+      (await scores.range(...args)).map(({ member }) => member).join('');
+    assert.deepEqual([await members({ gt: 0, lt: 3 }), await members({ gt: 0, max: 3, reverse: true })], ['bc', 'dcb']);
+    assert.deepEqual([await members({ gt: 1, lt: 1 }), await members({ min: 2, max: 1 })], ['', '']);
+    for (const options of [{ gt: 2, lt: 1 }, { gt: 1, min: 1 }, { lt: Number.NaN }])
+      await assert.rejects(scores.range(options), INVALID);
+  });
+
+  it('a range by member pages through a prefix in both directions', async () => {
+    const index = store.sortedSet('z');
+    const inside = ['b:', 'b:1', 'b:2', 'b:é', 'b:\u{10ffff}'];
+    await Promise.all(['', 'a', 'b', ...inside, 'b;'].map((member) => index.put(member, 0)));
+    for (const reverse of [false, true]) {
+      const found: string[] = [];
+      for (let page = ['']; page.length > 0; found.push(...page))
+        page = await index.rangeByMember({ prefix: 'b:', limit: 2, reverse, [reverse ? 'lt' : 'gt']: found.at(-1) });
+      assert.deepEqual(found, reverse ? inside.toReversed() : inside);
+    }
+    assert.deepEqual(await index.rangeByMember({ lte: 'b' }), ['', 'a', 'b']);
+    assert.deepEqual(await index.rangeByMember({ prefix: 'b:', gte: 'a', lt: 'z' }), inside);
+    assert.deepEqual(await index.rangeByMember({ prefix: 'b:', gt: 'c' }), []);
+    for (const options of [{ gt: 'b', lt: 'a' }, { lt: 'a', lte: 'a' }, { limit: -1 }])
+      await assert.rejects(index.rangeByMember(options), INVALID);
+  });
+
+  it('a stream returns its entries by id, and can be capped', async () => {
+    const log = store.stream('log', { schema: z.number() });
+    const ids = await times(5, (at) => log.append(at));
+    const values = async (options?: StreamRangeOptions): Promise<string> =>
+      (await log.range(options)).map(({ value }) => value).join('');
+    assert.deepEqual(await log.range({ limit: 1 }), [{ id: ids[0], value: 0 }]);
+    assert.deepEqual([await values({ gt: ids[1], lte: ids[3] }), await values({ limit: 0 })], ['23', '']);
+    assert.equal(await values({ lt: ids[4], reverse: true, limit: 2 }), '32');
+    await log.append(5, { maxSize: 2 });
+    assert.deepEqual([await values(), await log.size()], ['45', 2]);
+    for (const options of [{ gt: ids[3], lt: ids[1] }, { gt: 'yesterday' }])
+      await assert.rejects(log.range(options), INVALID);
+    for (const fields of [
+      ['value', '"text"'],
+      ['other', '1'],
+    ]) {
+      const id = String(await store.command(['XADD', 'log', '*', ...fields]));
+      await assert.rejects(log.range({ gte: id }), { name: 'InvalidValue', message: new RegExp(`at ${id}`) });
+    }
+  });
+
+  it('a stream is followed from an id through several pages, and then promptly', async () => {
+    const log = store.stream<number>('log');
+    const ids = await times(300, (at) => log.append(at));
+    const seen: number[] = [];
+    const follow = async (): Promise<void> => {
+      for await (const { value } of log.follow({ gt: ids[9] })) {
+        if (seen.push(value) === 292) break;
+        if (value >= 299) setTimeout(() => void other.stream('log').append(value + 1), 50);
+      }
+    };
+    await promptly(follow());
+    assert.deepEqual(seen, await times(292, async (at) => at + 10));
+    const controller = new AbortController();
+    for await (const { value } of log.follow({ signal: controller.signal })) {
+      assert.equal(value, 0);
+      controller.abort();
+    }
+    const waiting = collect(store.stream('empty').follow());
+    await assert.rejects(collect(log.follow({ gt: '$' })), INVALID);
+    await store.close();
+    assert.deepEqual(await promptly(waiting), []);
+  });
+
+  it('a transaction appends and publishes once, and only if it commits', async () => {
+    const [log, subscription] = [store.stream<string>('log'), await other.subscribe('news')];
+    await Promise.all([store.put('text', 'x'), log.append('first')]);
+    const attempt = (name: string, work: Parameters<Store['transaction']>[0]): Promise<unknown> =>
+      store.transaction(async (tx) => {
+        await tx.publish('news', name);
+        await work(tx);
+        await log.in(tx).append(name);
+      });
+    await assert.rejects(
+      attempt('thrown', () => assert.fail('mine')),
+      /mine/,
+    );
+    await assert.rejects(
+      attempt('wrong type', (tx) => store.stream('text').in(tx).append(1)),
+      INVALID,
+    );
+    let runs = 0;
+    await attempt('repeated', async (tx) => {
+      await log.in(tx).range({ reverse: true, limit: 1 });
+      if ((runs += 1) === 1) await other.stream('log').append('rival');
+    });
+    assert.equal(runs, 2);
+    for await (const { payload } of subscription) {
+      if (String(payload) === 'alone') break;
+      assert.equal(String(payload), 'repeated');
+      runs += 1;
+      assert.deepEqual(
+        (await other.stream('log').range()).map(({ value }) => value),
+        ['first', 'rival', 'repeated'],
+      );
+      await store.transaction((tx) => tx.publish('news', 'alone'));
+    }
+    assert.equal(runs, 3);
+  });
+}
