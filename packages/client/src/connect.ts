@@ -94,7 +94,7 @@ export async function connectOnPlatform(
 ): Promise<Store> {
   const url = options.url === undefined ? undefined : parseRedisUrl(options.url);
   const { nodes = url === undefined ? [] : [formatHostPort(url.host, url.port)] } = options;
-  const bucket = databaseNumberOf(options.bucket ?? url?.bucket ?? 0);
+  const bucket = databaseNumberOf(options.bucket === undefined ? (url?.bucket ?? 0) : options.bucket);
   const { user = url?.user, password = url?.password, tls = url?.isTls ?? false } = options;
   const { readLevel, writeLevel, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
   const zone = options.zone ?? undefined;

@@ -91,3 +91,4 @@ export type {
   StreamView,
 } from '@torc/client/api/views/stream-view';
 export type { Bounds } from '@torc/client/api/views/bounds';
+export type { SkipOptions } from '@torc/client/api/views/skip-invalid';

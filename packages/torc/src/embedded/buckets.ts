@@ -35,6 +35,6 @@ export function requireBucket(buckets: readonly Bucket[], name: string | number)
   if (bucket !== undefined) return bucket;
   throw new TorcError(
     'invalid',
-    `there is no bucket ${name}; the buckets are ${buckets.map((one) => one.name).join(', ')}`,
+    `there is no bucket ${JSON.stringify(name)}; the buckets are ${buckets.map((one) => one.name).join(', ')}`,
   );
 }

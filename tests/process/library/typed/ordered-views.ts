@@ -66,6 +66,22 @@ export function describeOrderedViews(newStore: () => Store | Promise<Store>): vo
     }
   });
 
+  it('a follower can skip an invalid entry, and finds those that are appended after a clear', async () => {
+    const log = store.stream<number>('log');
+    const last = `${Date.now() + 60_000}-0`;
+    await store.command(['XADD', 'log', last, 'other', '1']);
+    const onInvalid = async (_: unknown, id: string): Promise<void> => {
+      assert.equal(id, last);
+      await store.transaction((tx) => log.in(tx).clear());
+      await log.append(1);
+    };
+    for await (const { value } of log.follow({ onInvalid, signal: AbortSignal.timeout(5000) })) {
+      assert.deepEqual([value, await log.size()], [1, 1]);
+      return;
+    }
+    assert.fail('the entry was skipped');
+  });
+
   it('a stream is followed from an id through several pages, and then promptly', async () => {
     const log = store.stream<number>('log');
     const ids = await times(300, (at) => log.append(at));
@@ -106,6 +122,8 @@ export function describeOrderedViews(newStore: () => Store | Promise<Store>): vo
       attempt('wrong type', (tx) => store.stream('text').in(tx).append(1)),
       INVALID,
     );
+    await store.command(['XADD', 'full', `${2n ** 64n - 1n}-${2n ** 64n - 1n}`, 'value', '1']);
+    await assert.rejects(attempt('no id left', (tx) => store.stream('full').in(tx).append(1)));
     let runs = 0;
     await attempt('repeated', async (tx) => {
       await log.in(tx).range({ reverse: true, limit: 1 });

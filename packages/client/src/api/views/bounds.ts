@@ -49,6 +49,6 @@ function boundOf<T>(
 ): Bound<T> | undefined {
   if (exclusive !== undefined && inclusive !== undefined)
     throw new TorcError('invalid', `${name} and ${name}e cannot be used together`);
-  const text = exclusive ?? inclusive;
+  const text = exclusive === undefined ? inclusive : exclusive;
   return text === undefined ? undefined : { value: order.parse(text), isExclusive: exclusive !== undefined };
 }

@@ -7,7 +7,10 @@ import { durationWord, nameBytes } from './command-words.ts';
 import { listIn, textIn } from './replies.ts';
 import { PageSizer } from './page-sizer.ts';
 
-/** A collection under one key. As in Redis, a missing key is an empty collection, and an empty one has no key. */
+/**
+ * A collection under one key. As in Redis, a missing key is an empty collection, and only a stream outlives its
+ * elements.
+ */
 export abstract class CollectionView {
   readonly key: string;
   /** @internal */
@@ -35,7 +38,7 @@ export abstract class CollectionView {
     await this.write('DEL', () => [], options);
   }
 
-  /** Sets the time to live of the whole collection. It has no effect on an empty one. */
+  /** Sets the time to live of the whole collection. It has no effect if the key does not exist. */
   async expire(expiresInMs: number, options: CallOptions = {}): Promise<void> {
     warnOfIgnoredOptions('expire', options, CALL_OPTIONS);
     await this.write('PEXPIRE', () => [durationWord('expiresInMs', expiresInMs)], options);

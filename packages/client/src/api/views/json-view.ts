@@ -17,9 +17,9 @@ import {
 } from './backend.ts';
 import { durationWord, entriesOf, expiryWords } from './command-words.ts';
 import { bytesIn } from './replies.ts';
-import { InvalidValue } from './codec/invalid-value.ts';
 import type { JsonCodec } from './codec/json-codec.ts';
 import { PageSizer } from './page-sizer.ts';
+import { type SkipOptions, skipperOf } from './skip-invalid.ts';
 
 /** The options of `JsonView.put`. */
 export interface JsonPutOptions extends CallOptions, ExpiryOptions {
@@ -30,10 +30,7 @@ export interface JsonPutOptions extends CallOptions, ExpiryOptions {
 const PUT_OPTIONS: KnownOptions<JsonPutOptions> = { ifAbsent: 'boolean', ...WRITE_OPTIONS };
 
 /** The options of `JsonView.entries`. */
-export interface EntriesOptions extends CallOptions {
-  /** Is called for each stored value that is invalid, which is then skipped. By default, one ends the iteration. */
-  readonly onInvalid?: (error: InvalidValue, id: string) => void;
-}
+export interface EntriesOptions extends CallOptions, SkipOptions {}
 
 const ENTRIES_OPTIONS: KnownOptions<EntriesOptions> = { onInvalid: 'other', ...CALL_OPTIONS };
 
@@ -148,20 +145,24 @@ export class JsonView<T, Input = T> {
   }
 
   /**
-   * Iterates over the ids and values in no particular order, one page at a time. It scans the whole database, and skips
-   * keys that hold collections. The timeout applies to each page.
+   * Iterates over the ids and values in no particular order, one page at a time. It scans the whole database, unless
+   * the prefix has a hash tag, and skips keys that hold collections. The timeout applies to each page.
    */
   async *entries(options: EntriesOptions = {}): AsyncGenerator<[id: string, value: T], void, undefined> {
     warnOfIgnoredOptions('entries', options, ENTRIES_OPTIONS);
     const store = this.#backend.store('entries');
     const prefix = bytesOf('prefix', this.prefix);
-    const sizer = new PageSizer();
+    const [sizer, skipIfInvalid] = [new PageSizer(), skipperOf(options)];
     for await (const keys of store.calls.pages(prefix, options)) {
       for (let at = 0; at < keys.length; ) {
         const replies = await sizer.fetch((count) => store.readMany(keys.slice(at, at + count), options));
         for (const reply of replies) {
           const id = utf8TextOf((keys[at++] as Uint8Array).subarray(prefix.length));
-          const entry = id === undefined || reply === null ? undefined : await this.#entryOf(id, reply, options);
+          if (id === undefined || reply === null) continue;
+          const entry = await skipIfInvalid<[string, T]>(id, async () => [
+            id,
+            (await store.deadline(options).limit(this.#decode(reply, id))) as T,
+          ]);
           if (entry !== undefined) yield entry;
         }
       }
@@ -180,17 +181,6 @@ export class JsonView<T, Input = T> {
   /** Returns this view as a part of a transaction. Only calls on the returned view belong to the transaction. */
   in(transaction: Transaction): Omit<JsonView<T, Input>, 'entries' | 'watch' | 'in'> {
     return new JsonView(transaction.backendFor(this.#backend), this.prefix, this.#codec);
-  }
-
-  /** Returns `undefined` for an invalid value that has been reported. */
-  async #entryOf(id: string, reply: ScriptValue, options: EntriesOptions): Promise<[string, T] | undefined> {
-    try {
-      return [id, (await this.#backend.deadline(options).limit(this.#decode(reply, id))) as T];
-    } catch (error) {
-      if (!(error instanceof InvalidValue) || options.onInvalid === undefined) throw error;
-      options.onInvalid(error, id);
-      return undefined;
-    }
   }
 
   #setCommand(id: string, value: Input, options: readonly string[]): PendingCommand {

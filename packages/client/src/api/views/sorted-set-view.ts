@@ -29,9 +29,9 @@ export interface RangeOptions extends SliceOptions {
   readonly min?: number;
   /** The highest score to return. Default: `Infinity`. */
   readonly max?: number;
-  /** Returns only higher scores. It replaces `min`. */
+  /** Returns only higher scores. It cannot be used with `min`. */
   readonly gt?: number | undefined;
-  /** Returns only lower scores. It replaces `max`. */
+  /** Returns only lower scores. It cannot be used with `max`. */
   readonly lt?: number | undefined;
 }
 
@@ -120,7 +120,7 @@ export class SortedSetView<Member extends string = string> extends CollectionVie
 
   /**
    * Returns members in the order of their bytes, in one reply. **All members must have the same score**, or else the
-   * result is undefined, as in Redis. To get the next page, pass the last member as `gt`, or with `reverse` as `lt`.
+   * result is undefined, as in Redis. To get the next page, make the last member the exclusive bound on its side.
    */
   async rangeByMember(options: MemberRangeOptions = {}): Promise<Member[]> {
     warnOfIgnoredOptions('rangeByMember', options, MEMBER_RANGE_OPTIONS);
@@ -156,7 +156,7 @@ function rangeWords([low, high]: readonly [Word, Word], by: 'BYSCORE' | 'BYLEX',
 function scoreBoundWords({ min, max, gt, lt }: RangeOptions): [Word, Word] {
   if ((gt !== undefined && min !== undefined) || (lt !== undefined && max !== undefined))
     throw new TorcError('invalid', 'gt cannot be used together with min, nor lt with max');
-  const [low, high] = [gt ?? min ?? -Infinity, lt ?? max ?? Infinity];
+  const [low = -Infinity, high = Infinity] = [gt ?? min, lt ?? max];
   if ((gt ?? lt) !== undefined && low > high) throw crossedBounds();
   return [
     gt === undefined ? scoreWord('min', low) : `(${scoreWord('gt', gt)}`,

@@ -14,6 +14,7 @@ import { CollectionView } from './collection-view.ts';
 import { countWord, nameBytes } from './command-words.ts';
 import { PageSizer } from './page-sizer.ts';
 import { bytesIn, listIn, pairsOf, textIn } from './replies.ts';
+import { type SkipOptions, skipperOf } from './skip-invalid.ts';
 
 /** An entry of a stream. */
 export interface StreamEntry<T> {
@@ -37,7 +38,7 @@ export interface StreamRangeOptions extends CallOptions, Bounds {
 }
 
 /** The options of `StreamView.follow`. */
-export interface FollowOptions extends WatchOptions {
+export interface FollowOptions extends WatchOptions, SkipOptions {
   /** Starts after the entry with this id. Default: with the first entry. */
   readonly gt?: string | undefined;
 }
@@ -48,7 +49,7 @@ export type StreamInTransaction<T, Input = T> = Omit<StreamView<T, Input>, 'appe
 };
 
 const APPEND_OPTIONS: KnownOptions<AppendOptions> = { maxSize: 'other', ...CALL_OPTIONS };
-const FOLLOW_OPTIONS: KnownOptions<FollowOptions> = { gt: 'other', ...WATCH_OPTIONS };
+const FOLLOW_OPTIONS: KnownOptions<FollowOptions> = { gt: 'other', onInvalid: 'other', ...WATCH_OPTIONS };
 const RANGE_OPTIONS: KnownOptions<StreamRangeOptions> = {
   reverse: 'boolean',
   limit: 'other',
@@ -92,6 +93,12 @@ export class StreamView<T, Input = T> extends CollectionView {
     return textIn(await this.write('XADD', args, options));
   }
 
+  /** Deletes all entries. The key stays, so that later entries get higher ids. */
+  override async clear(options: CallOptions = {}): Promise<void> {
+    warnOfIgnoredOptions('clear', options, CALL_OPTIONS);
+    await this.write('XTRIM', () => ['MAXLEN', '0'], options);
+  }
+
   /** Returns entries in order, in one reply. For example, `{ reverse: true, limit: 20 }` gives the newest twenty. */
   async range(options: StreamRangeOptions = {}): Promise<StreamEntry<T>[]> {
     warnOfIgnoredOptions('range', options, RANGE_OPTIONS);
@@ -106,8 +113,9 @@ export class StreamView<T, Input = T> extends CollectionView {
   }
 
   /**
-   * Yields each entry once and in order, and then waits for new ones, also through failovers. It skips only entries
-   * that are deleted before it reaches them. To resume later, store the last id, and pass it as `gt`.
+   * Yields each entry once and in order, and then waits for new ones, also through failovers. To resume later,
+   * store the last id, and pass it as `gt`. It skips the entries that are deleted before it reaches them. If the key
+   * itself is deleted or expires, it also skips new entries whose ids are not above the old ones.
    */
   follow(options: FollowOptions = {}): AsyncGenerator<StreamEntry<T>, void, undefined> {
     warnOfIgnoredOptions('follow', options, FOLLOW_OPTIONS);
@@ -124,7 +132,7 @@ export class StreamView<T, Input = T> extends CollectionView {
     const { calls } = this.backend.store('follow');
     if (calls.isClosed) throw closedError();
     const key = nameBytes('key', this.key);
-    const [wait, sizer] = [new KeyWait(calls, key, options.signal), new PageSizer()];
+    const [wait, sizer, skipIfInvalid] = [new KeyWait(calls, key, options.signal), new PageSizer(), skipperOf(options)];
     let from = gt === undefined ? '-' : `(${ID_ORDER.parse(gt)}`;
     const readPage = async (): Promise<readonly ScriptValue[] | undefined> => {
       const read = (count: number): Promise<ScriptValue> =>
@@ -136,9 +144,10 @@ export class StreamView<T, Input = T> extends CollectionView {
       for (;;) {
         for (const reply of (await wait.until(readPage, readPage)) ?? []) {
           if (options.signal?.aborted === true) return;
-          const entry = await this.backend.deadline(options).limit(this.#decode(reply));
-          from = `(${entry.id}`;
-          yield entry;
+          const id = textIn(listIn(reply)[0]);
+          const entry = await skipIfInvalid(id, async () => this.backend.deadline(options).limit(this.#decode(reply)));
+          from = `(${id}`;
+          if (entry !== undefined) yield entry;
         }
       }
     } catch (error) {

@@ -115,6 +115,7 @@ export class Draft {
         return element;
       }
       case 'XADD':
+      case 'XTRIM':
         return this.#changeCollection(command, 'stream');
       case 'PUBLISH':
         this.#defer(command, undefined);

@@ -44,7 +44,9 @@ local writes, types = {}, {}
 for i = 1, tonumber(word()) do
   local words = command()
   local key, wanted = words[2], word()
-  if not redis.acl_check_cmd(unpack(words)) then return {err = 'NOPERM this user may not run ' .. words[1]} end
+  if not redis.acl_check_cmd(unpack(words)) then
+    return {err = 'NOPERM this user may not run ' .. words[1] .. ' on ' .. key:sub(1, 200)}
+  end
   if wanted ~= '' and wanted ~= 'none' and wanted ~= 'string' then
     local found = types[key] or redis.call('TYPE', key).ok
     if found ~= 'none' and found ~= wanted then
@@ -108,7 +110,8 @@ export function commitWords(reads: readonly RecordedRead[], writes: readonly Def
     for (const item of items) args.push(isByteArray(item) ? item : String(item));
   }
   args.push(String(writes.length));
-  for (const { command, type } of writes) {
+  // Messages come last, so that none is published if a write fails.
+  for (const { command, type } of writes.toSorted((a, b) => Number(hasKey(b.command)) - Number(hasKey(a.command)))) {
     addCommand(command);
     args.push(type ?? '');
   }
@@ -118,7 +121,7 @@ export function commitWords(reads: readonly RecordedRead[], writes: readonly Def
 /** Whether the commit script has committed. */
 export function isCommitted(reply: ScriptValue): boolean {
   if (typeof reply === 'number') return reply === 1;
-  // No write is known to fail after the script's checks. If one does, the code must not claim that nothing was written.
+  // Only an append to a stream with the highest possible id is known to fail after the script's checks.
   throw new TorcError('script', `a write failed after the transaction's earlier writes were applied: ${textIn(reply)}`);
 }
 

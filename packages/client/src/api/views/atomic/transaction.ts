@@ -58,7 +58,7 @@ export class Transaction {
     return Number(sum);
   }
 
-  /** Publishes a message if the transaction commits, once its writes can be read. It arrives at most once. */
+  /** Publishes a message after the commit. Like any message, it can be lost, as when the outcome is `unknown`. */
   async publish(channel: Bytes, message: Bytes): Promise<void> {
     await this.#attempt.write(() => ['PUBLISH', bytesOf('channel', channel), bytesOf('message', message)]);
   }
