@@ -38,6 +38,10 @@ for (const seed of [0, 1, 2, 3, 4, 5, 6, 7]) {
   });
 }
 
+test('the hints of a reverted machine are restamped although its first peer cannot tell that it is outdated', async () => {
+  assert.deepEqual(await new OutdatedDiskRun(0, [], 3, 60_000).meetUnawarePeerFirst(), []);
+});
+
 test('replicas become equal after a fork that has lost no write', async () => {
   assert.deepEqual(await new OutdatedDiskRun(0).forkWithoutLoss(), []);
 });

@@ -11,6 +11,8 @@
  *    closed, of which the peer's was still open in the snapshot.
  * 4. A hint below the horizon that may be either is saved as a lost write.
  * 5. The new hints of a key are restamped together, because the later ones contain or supersede the earlier dots.
+ * 6. A greeting ends the isolation, and not every peer can tell that a disk is outdated. So a node with hints under a
+ *    slow clock hears all members first, or waits for them in vain.
  */
 import { readU32 } from '@torc/base/bytes';
 import { groupBy } from '@torc/base/group-by';
@@ -42,6 +44,9 @@ const ASK_WITHIN_MS = 2000;
 /** An outdated disk's new hints are also restamped above the horizon, if its clock is behind by more than this. */
 const MAX_BEHIND_MS = 5000;
 
+/** The wait of rule 6. It exceeds the longest pause between two attempts to connect. */
+const HEAR_ALL_WITHIN_MS = 4000;
+
 export interface DiskHistoryCheckDeps
   extends PickNodeDependencies<'clock' | 'probe' | 'peers' | 'recoveryStatus' | 'ring'> {
   readonly node: Pick<NodeParts, 'engine' | 'identity' | 'stamps'>;
@@ -66,8 +71,10 @@ export class DiskHistoryCheck implements DiskHistory {
   readonly #keepsStamps: boolean;
   readonly #restampsAll: boolean;
   readonly #restampsShared: boolean;
+  /** Has an entry for each peer that has answered. */
   readonly #knowsNoBoot = new Map<number, boolean>();
   #hasCorrectedClock = false;
+  #firstAnswerMs: number | undefined;
 
   constructor(deps: DiskHistoryCheckDeps) {
     const { clock, peers, probe } = deps;
@@ -90,6 +97,8 @@ export class DiskHistoryCheck implements DiskHistory {
     if (history.epoch === ring.epoch && history.topologyCrc !== this.#topologyCrc())
       peers.send(peer, { kind: 'want-topology', stamp: node.stamps.last, epoch: 0 });
     const verdict = this.#verdictOf(peer, history);
+    this.#firstAnswerMs ??= clock.monotonicMs();
+    if (this.#awaitsEvidence(history, verdict)) return 'unknown';
     if (!this.#keepsStamps && !(await this.#rescueHints(peer, history, verdict))) return 'unknown';
     if (verdict !== 'reverted-with-memory') progress.resume(peer);
     return verdict;
@@ -139,6 +148,24 @@ export class DiskHistoryCheck implements DiskHistory {
     return isPrevious && seen.frame >= node.engine.log.firstBatch && !recoveryStatus.isCleared ? 'outdated' : 'current';
   }
 
+  #showsOutdated({ boots }: DiskHistoryReply, verdict: DiskVerdict): boolean {
+    const latest = boots.at(-1);
+    return verdict !== 'current' || (latest !== undefined && !this.#deps.ownBoots.knows(latest));
+  }
+
+  #behindMs({ wallMs }: DiskHistoryReply): number {
+    return wallMs - this.#wallOriginMs - this.#deps.clock.monotonicMs();
+  }
+
+  #awaitsEvidence(history: DiskHistoryReply, verdict: DiskVerdict): boolean {
+    const { clock, isolation, ring, start } = this.#deps;
+    if (this.#hasCorrectedClock || this.#showsOutdated(history, verdict)) return false;
+    if (this.#behindMs(history) <= MAX_BEHIND_MS || !isolation.includes(start.bootId)) return false;
+    const hasHeardAll = ring.others.every((actor) => this.#knowsNoBoot.has(actor));
+    if (hasHeardAll || clock.monotonicMs() - (this.#firstAnswerMs ?? 0) >= HEAR_ALL_WITHIN_MS) return false;
+    return this.#ownHints().some(({ id }) => isolation.includes(id.boot));
+  }
+
   #ownHints(): Hint[] {
     const { actor } = this.#deps.node.identity;
     return this.#deps.leaders().store.hints.filter(({ id }) => id.node === actor);
@@ -146,11 +173,9 @@ export class DiskHistoryCheck implements DiskHistory {
 
   /** Returns false if it must be repeated. */
   async #rescueHints(peer: number, history: DiskHistoryReply, verdict: DiskVerdict): Promise<boolean> {
-    const { clock, ownBoots } = this.#deps;
-    const latest = history.boots.at(-1);
-    const isOutdated = verdict !== 'current' || (latest !== undefined && !ownBoots.knows(latest));
-    const behindMs = history.wallMs - this.#wallOriginMs - clock.monotonicMs();
-    const correctsClock = isOutdated && behindMs > MAX_BEHIND_MS && !this.#hasCorrectedClock;
+    const { clock } = this.#deps;
+    const behindMs = this.#behindMs(history);
+    const correctsClock = this.#showsOutdated(history, verdict) && behindMs > MAX_BEHIND_MS && !this.#hasCorrectedClock;
     const nowStamp = stampFromWallMs(history.wallMs);
     const below = correctsClock ? nowStamp - MAX_BEHIND_MS * HYBRID_CLOCK_STAMPS_PER_MS : 0;
     const lateBelow = Math.max(history.horizon, below);

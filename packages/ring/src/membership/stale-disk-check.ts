@@ -53,7 +53,7 @@ export interface DiskHistoryListener {
   onFalseRingSaved(path: string, keys: number): void;
 }
 
-/** `unknown`: the peer did not answer, or the hints could not be stored. */
+/** `unknown`: the peer did not answer, the hints could not be stored, or other peers must be asked first. */
 export type DiskVerdict = 'current' | 'outdated' | 'reverted-with-memory' | 'unknown';
 
 /** Finds the old copies that boots do not reveal. The promises reject if the disk is full. */

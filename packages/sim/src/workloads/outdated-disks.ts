@@ -29,7 +29,7 @@ export class OutdatedDiskRun {
   readonly #third: SimMember;
   #db = LWW_DB;
 
-  constructor(seed: number, planted: readonly PlantedBug[] = [], size = 3) {
+  constructor(seed: number, planted: readonly PlantedBug[] = [], size = 3, tombstoneGraceMs = 0) {
     const random = new SimRandom(seed).fork('outdated disk');
     const members = [1, 2, 3, 4, 5].slice(0, size).map((n) => ({ id: `n${n}`, host: `h${n}`, rack: `r${n}`, dc: 'd' }));
     this.#seed = seed;
@@ -40,7 +40,7 @@ export class OutdatedDiskRun {
         format: 1,
         shape: { members, partitionBits: 1, copies: [{ dc: 'd', copies: size }] },
       }),
-      hintPolicy: { tombstoneGraceMs: 0 },
+      hintPolicy: { tombstoneGraceMs },
       reportViolation: (what) => this.#violations.push(what),
     });
     const memberAt = (offset: number): SimMember => this.#world.members[(seed + offset) % 3] as SimMember;
@@ -123,6 +123,30 @@ export class OutdatedDiskRun {
     await world.settle(holder.start());
     await this.#converge();
     await this.#expect('shared', deletes ? '' : 'once');
+    this.#expectNoReport();
+    return this.#violations;
+  }
+
+  /** A reverted machine with a hint first meets a member that has restarted, and so cannot tell that it is outdated. */
+  async meetUnawarePeerFirst(): Promise<readonly string[]> {
+    const [world, reverted, witness] = [this.#world, this.#reverted, this.#witness];
+    await this.#start();
+    const [image, copiedMs] = [reverted.copyDisk(), world.scheduler.nowMs()];
+    await world.pass(20_000);
+    await this.#write(reverted, 'a', 'before the revert', 'all');
+    await world.pass(100);
+    const cut = world.network.isolate([reverted.host]);
+    reverted.restoreDisk(image);
+    reverted.clock.jumpWall(copiedMs - world.scheduler.nowMs());
+    for (const member of [reverted, this.#third]) await this.#restart(member);
+    await this.#write(reverted, 'a', 'after the revert', 'one');
+    const link = world.network.cut([witness.host], [reverted.host, this.#third.host]);
+    cut.heal();
+    await world.until(() => reverted.running.peers.isConnected(this.#third.actor), { stepMs: 10 });
+    await world.pass(200);
+    link.heal();
+    await this.#converge();
+    await this.#expect('a', 'after the revert');
     this.#expectNoReport();
     return this.#violations;
   }
