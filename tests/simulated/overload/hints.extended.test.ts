@@ -70,8 +70,12 @@ it('the majority replaces a cut-off leader before its waiting writes become hint
 });
 
 it('writes on a cut-off node do not time out while older ones are being stored as hints', async () => {
-  const { world, follower, offer, drain } = await startRing([0]);
+  const { world, offer, drain } = await startRing([0]);
   await offer(3000);
+  // The first election is arbitrary, and a leader that is cut off cannot know the outcome of its last writes.
+  const follows = ({ actor, running: { router } }: SimMember) =>
+    router.leaderOf(router.partitionAt(0, 0) ?? 0) !== actor;
+  const follower = world.members.find(follows) ?? assert.fail();
   world.network.isolate([follower.id]);
   assert.deepEqual([...(await offer(3000)), ...(await drain())], []);
   assert.ok(leaderlessCountOf(follower) > 256);
