@@ -19,15 +19,15 @@ interface Turns {
   readonly counts: number[];
 }
 
-/** Makes each later command take `COMMAND_MS`, and counts the commands in each event-loop turn. */
-function watchTurns({ server, clock }: RespWorld): Turns {
+/** Makes each later command take `commandMs`, and counts the commands in each event-loop turn. */
+function watchTurns({ server, clock }: RespWorld, commandMs = COMMAND_MS): Turns {
   const counts: number[] = [];
   const { stats } = server.info;
   const count = stats.ran.bind(stats);
   let ran = 0;
   stats.ran = (...args): void => {
     count(...args);
-    clock.block(COMMAND_MS);
+    clock.block(commandMs);
     if (ran === 0)
       clock.onTurnEnd(() => {
         counts.push(ran);
@@ -125,6 +125,27 @@ test('a client that half-closes while its pipeline waits for the next event-loop
   client.socket.push(null);
   assert.ok(await world.scheduler.runUntil(() => client.socket.ended, 60_000));
   assert.equal(client.replies.length, 200);
+});
+
+test('a client that half-closes gets all replies, although its own pipeline takes seconds', async () => {
+  const world = await RespWorld.open();
+  watchTurns(world, 2);
+  const client = new PlainClient(world);
+  client.send(...echoes('a', 1000));
+  client.socket.push(null);
+  assert.ok(await world.scheduler.runUntil(() => client.socket.ended, 60_000));
+  assert.equal(client.replies.filter((reply) => String(reply).includes('a-')).length, 1000);
+});
+
+test('the commands of closed clients do not run once other clients have taken the turns for 500 ms', async () => {
+  const world = await RespWorld.open();
+  const { counts } = watchTurns(world);
+  const clients = Array.from({ length: 300 }, () => new PlainClient(world));
+  for (const client of clients) client.send(...echoes('a', 100));
+  for (const client of clients) client.socket.push(null);
+  assert.ok(await world.scheduler.runUntil(() => clients.every(({ socket }) => socket.ended), 60_000));
+  const ranMs = COMMAND_MS * counts.reduce((sum, count) => sum + count, 0);
+  assert.ok(ranMs > 400 && ranMs < 1500, `commands ran for ${ranMs} of 3000 ms`);
 });
 
 test('shutdown answers pipelined commands that have not yet run with UNAVAILABLE, and disconnects', async () => {

@@ -29,6 +29,8 @@ export class DepartureDetector implements WatchedConnection {
   #inputTick = 0;
   #readingSinceTick = 0;
   #pausedSinceTick = 0;
+  /** The first of the consecutive ticks that have found the connection waiting for its turn. */
+  #turnWait: { readonly tick: number; readonly ms: number } | undefined;
   #isWatched = false;
   /** A connection is deferred at most once between two inputs. */
   #deferral: 'allowed' | 'active' | 'over' = 'allowed';
@@ -60,7 +62,10 @@ export class DepartureDetector implements WatchedConnection {
   /** `isNew` is false if the connection has not run since its previous pause. */
   onPaused(isNew: boolean): void {
     const { departureTimer } = this.#parts.host;
-    if (isNew) this.#pausedSinceTick = departureTimer.tickCount;
+    if (isNew) {
+      this.#pausedSinceTick = departureTimer.tickCount;
+      this.#turnWait = undefined;
+    }
     if (this.#isWatched || !this.#waitsForNode) return;
     this.#isWatched = true;
     departureTimer.watch(this);
@@ -89,7 +94,8 @@ export class DepartureDetector implements WatchedConnection {
   check(nowMs: number): boolean {
     const { call, connection, dispatcher, host } = this.#parts;
     const { departure, lastInputMs } = call.session;
-    if (departure === 'closed' && dispatcher.isQueued && nowMs - lastInputMs >= CLOSED_CLIENT_WAIT_MS)
+    const turnDelayMs = this.#turnDelayMs(nowMs);
+    if (departure === 'closed' && (dispatcher.isQueued ? nowMs - lastInputMs : turnDelayMs) >= CLOSED_CLIENT_WAIT_MS)
       connection.closer.withdrawCommands();
     const pausedTicks = host.departureTimer.tickCount - this.#pausedSinceTick;
     if (!this.isUnconfirmed) this.#updateDeferral(nowMs);
@@ -111,6 +117,15 @@ export class DepartureDetector implements WatchedConnection {
   get #waitsForNode(): boolean {
     const { isPaused, state } = this.#flow;
     return isPaused && state !== 'blocked' && state !== 'awaiting-client';
+  }
+
+  /** How long other clients have kept this connection from running. A single stall of the node does not count. */
+  #turnDelayMs(nowMs: number): number {
+    const { tickCount } = this.#parts.host.departureTimer;
+    if (this.#flow.state !== 'awaiting-turn') this.#turnWait = undefined;
+    else this.#turnWait ??= { tick: tickCount, ms: nowMs };
+    const wait = this.#turnWait;
+    return wait !== undefined && tickCount - wait.tick >= GAVE_UP_TICKS ? nowMs - wait.ms : 0;
   }
 
   #updateDeferral(nowMs: number): void {
