@@ -12,6 +12,7 @@ import type { Topology } from '@torc/cluster/topology/topology';
 import { dataLossOf } from '@torc/ring/membership/data-loss';
 import type { DiskImage } from '../../disk/disk.ts';
 import type { SimRandom } from '../../random.ts';
+import { SIBLING_VALUES_DB } from '../buckets.ts';
 import { type CompletedCall, wasServedByLeader } from '../call-log.ts';
 import { memberProblems } from '../convergence.ts';
 import type { DataLossKind, Fault } from '../fault-plan.ts';
@@ -21,14 +22,25 @@ import { type EpisodeHost, runClientsFor } from './episode-host.ts';
 /** How long clients continue after an episode has replaced disks and ended its cut. */
 const AFTERMATH_MS = 2000;
 
+/** A clock is further ahead of the true time only after it has jumped. */
+const MAX_CLOCK_LEAD_MS = 2000;
+
+interface OldCopy {
+  readonly member: SimMember;
+  /** The time from the restore until the repair. */
+  readonly fromMs: number;
+  untilMs: number;
+  /** Whether the writes that the copy has forgotten may have the stamps of a fast clock. */
+  readonly followsFastClock: boolean;
+}
+
 export class DataLossInjector {
   readonly #host: EpisodeHost;
   readonly #random: SimRandom;
   /** When all members were last seen in touch and caught up. */
   #wholeAtMs: number = Number.NEGATIVE_INFINITY;
   #lostAtMs: number = Number.NEGATIVE_INFINITY;
-  /** The times from the restore of each old copy until its repair. */
-  readonly #oldCopies: { readonly member: SimMember; readonly fromMs: number; untilMs: number }[] = [];
+  readonly #oldCopies: OldCopy[] = [];
   #corruptedMember: SimMember | undefined;
 
   constructor(host: EpisodeHost, random: SimRandom) {
@@ -63,12 +75,14 @@ export class DataLossInjector {
 
   /**
    * Whether a loss of data allows the read to miss the write. A hint is lost with the disks that held it. An old copy
-   * that is cut off cannot know its age, and so serves reads without a leader until it is repaired.
+   * that is cut off cannot know its age, and so serves reads without a leader until it is repaired. Its hints lose
+   * to earlier writes with the stamps of a fast clock, like those of any node that has not seen these writes.
    */
   mayMiss(read: CompletedCall, write: CompletedCall): boolean {
     const { departed, members } = this.#host.world;
     const hasLostHint = (one: SimMember): boolean => one.lostAtMs >= write.invoked.atMs && mayUseDisk(write, one);
     if (!wasServedByLeader(write) && [...members, ...departed].some(hasLostHint)) return true;
+    if (write.db !== SIBLING_VALUES_DB && this.#oldCopyOfHint(write)?.followsFastClock === true) return true;
     return (
       !wasServedByLeader(read) &&
       this.#oldCopies.some(
@@ -83,13 +97,7 @@ export class DataLossInjector {
 
   /** Whether an old copy accepted the write as a hint. If it gets a new dot, earlier contexts do not cover it. */
   mayHaveNewDot(write: CompletedCall): boolean {
-    const { atMs } = write.invoked;
-    return (
-      !wasServedByLeader(write) &&
-      this.#oldCopies.some(
-        ({ member, fromMs, untilMs }) => member.id === write.node && fromMs <= atMs && atMs <= untilMs,
-      )
-    );
+    return this.#oldCopyOfHint(write) !== undefined;
   }
 
   /** Call when the ring has healed. An old copy that meets a new member first may take itself for a false ring. */
@@ -103,6 +111,14 @@ export class DataLossInjector {
       const report = wasFalse ? 'a false ring' : hasLoss ? 'lost writes' : undefined;
       return report === undefined ? [] : [`${one.id} reports ${report}, although the ring had to survive every fault`];
     });
+  }
+
+  #oldCopyOfHint(write: CompletedCall): OldCopy | undefined {
+    const { atMs } = write.invoked;
+    if (wasServedByLeader(write)) return undefined;
+    return this.#oldCopies.find(
+      ({ member, fromMs, untilMs }) => member.id === write.node && fromMs <= atMs && atMs <= untilMs,
+    );
   }
 
   get #isWhole(): boolean {
@@ -144,8 +160,10 @@ export class DataLossInjector {
   }
 
   #restore(member: SimMember, copy: DiskImage): void {
+    const { clock, members, scheduler } = this.#host.world;
+    const followsFastClock = members.some((one) => one.clock.wallMs() - clock.wallMs() > MAX_CLOCK_LEAD_MS);
     member.restoreDisk(copy);
-    this.#oldCopies.push({ member, fromMs: this.#host.world.scheduler.nowMs(), untilMs: Number.POSITIVE_INFINITY });
+    this.#oldCopies.push({ member, fromMs: scheduler.nowMs(), untilMs: Number.POSITIVE_INFINITY, followsFastClock });
   }
 
   #loseSeveralDisks(fault: Fault, first: SimMember): void {
