@@ -135,6 +135,7 @@ export class OverloadEpisodes {
   async #judge(load: OpenLoopLoad, offeredPerSecond: number): Promise<void> {
     const { world } = this.#host;
     const beganMs = world.scheduler.nowMs();
+    load.forgetEarlierErrors();
     const counts = await load.offer(offeredPerSecond, 2 * STEP_MS);
     const late = await load.drain(COMMAND_TIMEOUT_MS);
     // With so few requests, those in progress at the end must count too.

@@ -27,6 +27,8 @@ export interface PipelineResult {
 export class LoadConnection {
   /** A pipeline that takes longer is abandoned, and ends once the connection has been replaced. */
   timeoutMs: number | undefined = undefined;
+  /** When the latest error reply arrived, or the connection broke. */
+  lastErrorMs: number = Number.NEGATIVE_INFINITY;
   readonly #target: LoadTarget;
   readonly #node: number;
   #link: ClientConnection;
@@ -92,13 +94,18 @@ export class LoadConnection {
     const { length, result } = this.#pending;
     // The reply to EXEC may contain errors.
     const error: unknown = Array.isArray(reply) ? reply.find((item) => item instanceof ErrorReply) : reply;
-    if (error instanceof ErrorReply) result.error ??= causeOfError(error).code;
+    if (error instanceof ErrorReply) this.#fail(result, causeOfError(error).code);
     if (result.replies.push(reply) === length) this.#endPipeline();
+  }
+
+  #fail(result: PipelineResult, error: string): void {
+    result.error ??= error;
+    this.lastErrorMs = this.#target.nowMs();
   }
 
   #endPipeline(error?: string): void {
     if (this.#pending === undefined) return;
-    this.#pending.result.error ??= error;
+    if (error !== undefined) this.#fail(this.#pending.result, error);
     this.#pending.resolve();
     this.#pending = undefined;
   }

@@ -21,6 +21,7 @@ export class OpenLoopLoad {
   /** In a closed loop, the number of requests to keep pending. */
   #concurrency = 0;
   #timeoutMs: number | undefined = undefined;
+  #errorsFromMs: number | undefined;
 
   /** If the workload has workers, they get a third of the connections. */
   constructor(target: LoadTarget, workload: Workload, connectionCount: number) {
@@ -39,6 +40,11 @@ export class OpenLoopLoad {
   /** Makes the clients disconnect and try again after this time, from their next request on. Workers keep waiting. */
   setTimeout(timeoutMs: number | undefined): void {
     this.#timeoutMs = timeoutMs;
+  }
+
+  /** A pending pipeline may have got its errors long ago. From now on, it counts as failed only if it gets another. */
+  forgetEarlierErrors(): void {
+    this.#errorsFromMs = this.#target.nowMs();
   }
 
   /** Offers requests for a time. Like the next two methods, it counts those that have ended since the last call. */
@@ -97,8 +103,10 @@ export class OpenLoopLoad {
     const error = await this.#attempt(connection);
     this.#pendingCount -= 1;
     this.#free.add(connection);
+    const fromMs = this.#errorsFromMs;
+    const isEarlier = fromMs !== undefined && beganMs <= connection.lastErrorMs && connection.lastErrorMs < fromMs;
     if (error === undefined) this.#counts.succeeded += 1;
-    else this.#countError(error);
+    else if (!isEarlier) this.#countError(error);
     this.#counts.maxLatencyMs = Math.max(this.#counts.maxLatencyMs, this.#target.nowMs() - beganMs);
     if (this.#pendingCount < this.#concurrency) this.#send();
   }
