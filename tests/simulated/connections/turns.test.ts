@@ -134,7 +134,7 @@ test('a client that half-closes gets all replies, although its own pipeline take
   client.send(...echoes('a', 1000));
   client.socket.push(null);
   assert.ok(await world.scheduler.runUntil(() => client.socket.ended, 60_000));
-  assert.equal(client.replies.filter((reply) => String(reply).includes('a-')).length, 1000);
+  assert.equal(client.replies.filter((reply) => reply.includes('a-')).length, 1000);
 });
 
 test('the commands of closed clients do not run once other clients have taken the turns for 500 ms', async () => {
