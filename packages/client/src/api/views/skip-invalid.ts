@@ -2,7 +2,7 @@
 import { TorcError } from '../errors.ts';
 import { InvalidValue } from './codec/invalid-value.ts';
 
-/** The option of an iteration that can pass invalid values. */
+/** The option of an iteration that can skip invalid values. */
 export interface SkipOptions {
   /** Is called and awaited for each invalid value, which is then skipped. By default, one ends the iteration. */
   readonly onInvalid?: ((error: InvalidValue, id: string) => unknown) | undefined;
