@@ -346,3 +346,17 @@ test("a former member's stream is deleted once no partition refers to it, and a 
   world.store.markPartition(PARTITION, followerStateOf(undefined, logPositionAt(3), logPositionAt(3)));
   assert.deepEqual(await sendersAfterFlush(), [member]);
 });
+
+test('a log segment that is deleted while the recent ones are being read counts as unreadable', async () => {
+  const world = new ReplicaStoreWorld(1);
+  await world.open(SMALL);
+  const { disk, parts } = world;
+  const open = disk.open.bind(disk);
+  const [path, opened] = [logSegmentFileName(parts.engine.log.end.number), new Set<string>()];
+  disk.open = (name) => {
+    if (opened.has(path)) disk.remove(path);
+    opened.add(name);
+    return open(name);
+  };
+  assert.equal(parts.engine.logRetention.readRecent(1, { record() {}, patch() {}, state() {} }), false);
+});

@@ -127,7 +127,7 @@ export class LogRetention {
 
   /**
    * Passes the entries of the newest segments to `sink`, using enough segments to reach `leastBytes` if they exist.
-   * Returns `false` if one of them is damaged.
+   * Returns `false` if one of them is damaged, or has been deleted meanwhile.
    */
   readRecent(leastBytes: number, sink: EntrySink): boolean {
     const parts: Part[] = [];
@@ -154,7 +154,8 @@ export class LogRetention {
       });
       return walk.endBytes === endBytes;
     } catch (error) {
-      if (error instanceof DamageError) return false;
+      // Obsolete segments are deleted in the background, so one can disappear after its header was read.
+      if (isUnreadable(error)) return false;
       throw error;
     }
   }
@@ -178,10 +179,14 @@ export class LogRetention {
       const header = readFileHeader(this.#ports.disk, logSegmentFileName(number), 'log');
       return header.number === number ? header : undefined;
     } catch (error) {
-      if (error instanceof DamageError || (error instanceof DiskError && error.code === 'missing')) return undefined;
+      if (isUnreadable(error)) return undefined;
       throw error;
     }
   }
+}
+
+function isUnreadable(error: unknown): boolean {
+  return error instanceof DamageError || (error instanceof DiskError && error.code === 'missing');
 }
 
 /**
