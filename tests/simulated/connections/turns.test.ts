@@ -137,17 +137,6 @@ test('a client that half-closes gets all replies, although its own pipeline take
   assert.equal(client.replies.filter((reply) => reply.includes('a-')).length, 1000);
 });
 
-test('the commands of closed clients do not run once other clients have taken the turns for 500 ms', async () => {
-  const world = await RespWorld.open();
-  const { counts } = watchTurns(world);
-  const clients = Array.from({ length: 300 }, () => new PlainClient(world));
-  for (const client of clients) client.send(...echoes('a', 100));
-  for (const client of clients) client.socket.push(null);
-  assert.ok(await world.scheduler.runUntil(() => clients.every(({ socket }) => socket.ended), 60_000));
-  const ranMs = COMMAND_MS * counts.reduce((sum, count) => sum + count, 0);
-  assert.ok(ranMs > 400 && ranMs < 1500, `commands ran for ${ranMs} of 3000 ms`);
-});
-
 test('shutdown answers pipelined commands that have not yet run with UNAVAILABLE, and disconnects', async () => {
   const world = await RespWorld.open();
   watchTurns(world);

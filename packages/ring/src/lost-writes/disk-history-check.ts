@@ -12,7 +12,7 @@
  * 4. A hint below the horizon that may be either is saved as a lost write.
  * 5. The new hints of a key are restamped together, because the later ones contain or supersede the earlier dots.
  * 6. A greeting ends the isolation, and not every peer can tell that a disk is outdated. So a node with hints under a
- *    slow clock hears all members first, or waits for them in vain.
+ *    slow clock first asks all members, for a limited time.
  */
 import { readU32 } from '@torc/base/bytes';
 import { groupBy } from '@torc/base/group-by';

@@ -92,7 +92,7 @@ export class LinkDetour {
   readonly #link: Link;
   #candidates: Candidate[] = [];
   #winner: Winner | undefined;
-  /** The direct connection that tests the link, while there is a tunnel or a winner. */
+  /** The direct connection that tests the link, while a tunnel is in use or is being compared with it. */
   #probe: TunnelCarrier | undefined;
   #probedMs = Number.NEGATIVE_INFINITY;
   #probeWorksSinceMs: number | undefined;
