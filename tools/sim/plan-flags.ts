@@ -7,6 +7,7 @@ import {
   shouldSeedEvict,
   shouldSeedFlush,
   shouldSeedTrack,
+  shouldSeedListRanges,
   shouldSeedWatch,
   TRAFFIC_PATTERNS,
 } from '@torc/sim/cluster/plan-generator';
@@ -33,6 +34,7 @@ export const PLAN_FLAGS = {
     'add clients whose commands cross slots to every run (default: to one of three)',
   ),
   watches: booleanFlag('--watches', 'add clients that read under WATCH to every run (default: to one of seven)'),
+  ranges: booleanFlag('--ranges', 'add clients that list keys in order to every run (default: to one of five)'),
   pace: optionalFlag(
     '--pace <name>',
     'dense, bursts or trickle (default: random), or hours for 2 to 4 simulated hours',
@@ -51,6 +53,7 @@ export function planOptions(seed: number, flags: Values<typeof PLAN_FLAGS>): Par
     hasGroups: flags.groups,
     ...(flags.split && { takesDisks: true }),
     hasOverload: flags.overload,
+    hasRanges: flags.ranges || shouldSeedListRanges(seed),
     hasTracking: tracking || (shouldSeedTrack(seed) && !flushes),
     hasTransactions: transactions || shouldSeedCrossSlots(seed),
     hasWatches: watches || shouldSeedWatch(seed),

@@ -52,6 +52,25 @@ export class Glob {
     return this.#match(0, text, start, end, 0) === MATCH;
   }
 
+  /**
+   * Whether every text that begins with this one matches. It answers false for a pattern that does not end with a star.
+   */
+  matchesAllFrom(text: Uint8Array, start: number, end: number): boolean {
+    const pattern = this.#pattern;
+    let endsWithStar = false;
+    for (let p = 0; p < pattern.length; p += 1) {
+      endsWithStar = pattern[p] === STAR;
+      if (pattern[p] === ESCAPE) p += 1;
+      else if (pattern[p] === OPEN) p = this.#endOfClass(p + 1) - 1;
+    }
+    return this.isAll || (endsWithStar && this.matches(text, start, end));
+  }
+
+  #endOfClass(from: number): number {
+    this.#inClass(from, 0);
+    return this.#classEnd;
+  }
+
   #match(from: number, text: Uint8Array, start: number, end: number, depth: number): number {
     if (depth > MAX_DEPTH) return FINAL_NO_MATCH;
     const pattern = this.#pattern;

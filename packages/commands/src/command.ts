@@ -392,6 +392,8 @@ export interface CommandSecurityTraits {
    * every key, and the result is the error reply for a user who lacks it.
    */
   readonly patternRefusal?: ((args: CommandArgs) => string | undefined) | undefined;
+  /** Index of an argument that is a key prefix. The user must be allowed to read every key that begins with it. */
+  readonly prefixAt?: number | undefined;
   /**
    * The databases that a call accesses. Default: the selected one, `db`, for reads and commands with keys; else none.
    */

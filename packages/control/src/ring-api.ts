@@ -15,6 +15,9 @@ import type { RecoveryState } from '@torc/ring/membership/recovery-status';
 import type { ReplicaComparisonStats } from '@torc/ring/anti-entropy/anti-entropy';
 import { slotRanges, type SlotRange, type LocalKeyFilter, localKeyFilter } from '@torc/ring/routing/slot-ranges';
 import type { ScalableRing } from './autoscale/scalable-ring.ts';
+import type { NamePage } from '@torc/node/store/name-walk';
+import type { PositionsToRead } from '@torc/ring/scan/page-sources';
+import type { NamePageRequest } from '@torc/ring/scan/ring-names';
 import type { RingMember } from './member.ts';
 import { DatabaseApi } from './layout/database-api.ts';
 import { DcApi } from './moves/dc-api.ts';
@@ -110,6 +113,16 @@ export class RingApi {
   /** Returns one page of a database's keys (`docs/internals/scan.md`). */
   scan(request: Omit<ScanPageRequest, 'deadlineMs'>): Promise<ScannedKeys | RejectedOutcome> {
     return this.#member.scans.page({ ...request, deadlineMs: this.#deadlineMs() });
+  }
+
+  /** Returns one page of a database's keys in name order (`docs/internals/key-index.md`). */
+  names(request: Omit<NamePageRequest, 'deadlineMs'>): Promise<NamePage | RejectedOutcome> {
+    return this.#member.names.page({ ...request, deadlineMs: this.#deadlineMs() });
+  }
+
+  /** Counts a database's keys, including expired ones that are still stored. */
+  countKeys(request: Omit<PositionsToRead, 'deadlineMs'>): Promise<number | RejectedOutcome> {
+    return this.#member.keyCounts.count({ ...request, deadlineMs: this.#deadlineMs() });
   }
 
   /** Describes a key's partition, each replica's record, and the result of a read at this level. */

@@ -58,7 +58,9 @@ import { BlockingWaitRelay } from './routing/blocking-wait-relay.ts';
 import { LeaderWriteScope } from './routing/leader-write-scope.ts';
 import { Router } from './routing/router.ts';
 import { ScriptBroadcast } from './routing/script-broadcast.ts';
-import { Cursors } from './scan/cursor.ts';
+import { type PageDeps, PageSources } from './scan/page-sources.ts';
+import { RingCount } from './scan/ring-count.ts';
+import { RingNames } from './scan/ring-names.ts';
 import { RingScan } from './scan/ring-scan.ts';
 import { RecoveryStatus } from './membership/recovery-status.ts';
 import { RingKeyChangeRelay } from './tracking/ring-key-change-relay.ts';
@@ -105,15 +107,7 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
   const scripts = new ScriptBroadcast({ clock, peers, ring });
   const reports = new PeerDashboardReports({ clock, peers });
   const transactions = transactionsOf(opened, { peers, leaders, router });
-  const scans = new RingScan({
-    clock,
-    node,
-    ring,
-    peers,
-    leaders,
-    router,
-    cursors: new Cursors(ring.topology.clusterId),
-  });
+  const listings = listingsOf({ clock, node, ring, peers, leaders, router, stamps: local.stamps });
   const { pubsubRelay, keyChangeRelay, waitRelay } = relaysOf(opened, { ring, peers, leaders, router });
   let eviction: EvictionPeers | undefined;
   const connect = (): void => {
@@ -138,7 +132,7 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
     leaders.noteStop();
   };
   const core = { node, ring, peers, changes, recoveryStatus, leaders, router, affinity, leaderPlacement, begin };
-  const services = { gossip, horizon, users, functions, uses, levels, scripts, reports, scans, transactions };
+  const services = { gossip, horizon, users, functions, uses, levels, scripts, reports, ...listings, transactions };
   const disk = { lostWrites, uncertainWrites, peerBoots: files.peerBoots, isRestored: files.restored !== undefined };
   const state = { slowMembers, falseRing, forks: membership.forks, ...disk };
   return { parts: { ...core, ...services, ...state, eviction: () => eviction }, connect, handOver, disconnect };
@@ -503,4 +497,13 @@ function ringView({ engine, identity, ports, recordStore, stamps }: NodeParts, f
     recordStore.writer.raiseLineageFloor();
   });
   return ring;
+}
+
+function listingsOf(deps: PageDeps): Pick<RingParts, 'scans' | 'names' | 'keyCounts'> {
+  const sources = new PageSources(deps);
+  return {
+    scans: new RingScan(deps, sources),
+    names: new RingNames(deps, sources),
+    keyCounts: new RingCount(deps, sources),
+  };
 }

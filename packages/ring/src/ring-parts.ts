@@ -25,7 +25,9 @@ import { TombstoneHorizon } from './replication/tombstone-horizon.ts';
 import type { LeaderPlacementPolicy, NoMajorityPolicy, CommandRunner } from './request.ts';
 import { Router } from './routing/router.ts';
 import { ScriptBroadcast } from './routing/script-broadcast.ts';
-import { RingScan } from './scan/ring-scan.ts';
+import type { RingCount } from './scan/ring-count.ts';
+import type { RingNames } from './scan/ring-names.ts';
+import type { RingScan } from './scan/ring-scan.ts';
 import { RecoveryStatus } from './membership/recovery-status.ts';
 import { TransactionHost } from './transactions/transaction-host.ts';
 
@@ -93,6 +95,8 @@ export interface RingParts {
   readonly leaderPlacement: LeaderPlacementPolicy;
   readonly transactions: TransactionHost;
   readonly scans: RingScan;
+  readonly names: RingNames;
+  readonly keyCounts: RingCount;
   readonly reports: PeerDashboardReports;
   /** Starts replication and routing. `runner` executes the commands that are routed to this member. */
   begin(runner: CommandRunner): void;

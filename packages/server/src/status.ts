@@ -1,6 +1,7 @@
 /**
  * The JSON reply of TORC.STATUS, read by `torc status`, `torc ring` and starting members. Field names are public API.
  */
+import type { KeyIndexStatus } from '@torc/storage/key-index/key-index';
 import type { MemberAddress } from '@torc/base/address';
 import type { CertificateDaysLeft } from '@torc/commands/admin/admin-server';
 import type { MembershipChangeStatus, RefusedTopologyChange } from '@torc/ring/membership/change-results';
@@ -41,6 +42,10 @@ export interface EngineStatus {
   readonly readP99Ms: number;
   readonly damagedRanges: number;
   readonly isDiskFull: boolean;
+  /** Absent if no database has a key index. */
+  readonly keyIndexes?: readonly KeyIndexStatus[];
+  /** The large databases that an index would save from repeated scans. Absent if there are none. */
+  readonly unindexedScans?: readonly number[];
 }
 
 export interface NodeStatus {

@@ -20,6 +20,8 @@ import type { TombstonePurgeRule } from './compaction/purge-rule.ts';
 import { WriteBarrierDuringKeyRemoval } from './compaction/write-barrier-during-key-removal.ts';
 import { subtractExpiredKeysFromCounts } from './compaction/key-count-changes.ts';
 import { ExpiryIndex } from './expiry/expiry-index.ts';
+import { KeyIndex } from './key-index/key-index.ts';
+import { SlotKeyCounts } from './slot-key-counts.ts';
 import type { Manifest } from './manifest/manifest.ts';
 import { ChunkPool } from './memtable/chunk-pool.ts';
 import { MemtableSet } from './memtable/memtable-set.ts';
@@ -62,9 +64,11 @@ export interface EngineParts {
   readonly scrubber: Scrubber;
   readonly keyFilterLoader: KeyFilterLoader;
   readonly summaries: SummaryLoader;
+  readonly keyIndex: KeyIndex;
   readonly reserve: DiskReserve;
   readonly state: Map<number, number>;
   readonly counts: LiveKeyCounts;
+  readonly slotCounts: SlotKeyCounts;
   readonly dropping: WriteBarrierDuringKeyRemoval;
   readonly expiries: ExpiryIndex;
   /**
@@ -108,7 +112,10 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
   const versionSet = new VersionSet(
     ports,
     new GlobalKeyFilter(filterLimits),
-    (number) => cache.dropTable(number),
+    (number) => {
+      cache.dropTable(number);
+      keyIndex.onTableClosed(number);
+    },
     (paths) => control.remove(paths),
   );
   const newMemtables = (key0: number, key1: number): MemtableSet => new MemtableSet(key0, key1, new ChunkPool(share));
@@ -125,6 +132,7 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
   const flusher = new Flusher(context, highestRank(versionSet) + 1);
   const compactor = new Compactor(context, flusher);
   const summaries: SummaryLoader = new SummaryLoader(context, () => summaryLimitBytes(parts, filterLimits.minBytes));
+  const keyIndex: KeyIndex = new KeyIndex(context, { compressor: ports.compressor, cache, blocks, compactor });
   const parts: EngineParts = {
     probe,
     compressor: ports.compressor,
@@ -143,23 +151,27 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
     scrubber: new Scrubber(context, compactor),
     keyFilterLoader: new KeyFilterLoader(context, compactor, lookup),
     summaries,
+    keyIndex,
     reserve: new DiskReserve(ports.disk, options, () => dataBytesOf(parts)),
     state,
     counts,
+    slotCounts: new SlotKeyCounts(),
     dropping: new WriteBarrierDuringKeyRemoval(),
     expiries: new ExpiryIndex(memtables, versionSet, blocks),
     tables: context,
     purgeRule: () => ({ horizon: 0, wallMs: 0 }),
     lentBytes: 0,
   };
+  keyIndex.loadAtStartup();
   summaries.loadAtStartup();
   budget.setPinned(pinnedBytesOf(parts));
   return { ...recovered, parts };
 }
 
 /** The memory that the budget must leave to the parts other than the memtables and the caches. */
-export function pinnedBytesOf({ versionSet, summaries, expiries, compactor, lentBytes }: EngineParts): number {
-  const tableBytes = versionSet.pinnedBytes + summaries.reservedBytes + expiries.sizeBytes;
+export function pinnedBytesOf(parts: EngineParts): number {
+  const { versionSet, summaries, keyIndex, expiries, compactor, lentBytes } = parts;
+  const tableBytes = versionSet.pinnedBytes + summaries.reservedBytes + keyIndex.pinnedBytes + expiries.sizeBytes;
   return tableBytes + compactor.jobs.threadBytes + lentBytes;
 }
 
@@ -197,6 +209,8 @@ function contextOf(
       if (keys.length > 0) hooks.commitNow();
       return subtractExpiredKeysFromCounts(keys, plan, parts());
     },
+    indexTables: (metas, pace) => parts().keyIndex.addTables(metas, pace),
+    indexBytes: () => parts().keyIndex.sizeBytes,
     damagedRange: (number, offset) => {
       const table = tables.versionSet.table(number);
       return table === undefined ? undefined : keyRangeOfBlock(table, offset, ports.compressor);

@@ -1,6 +1,7 @@
 /** The engine's statistics, for INFO, metrics and benchmarks. */
 import type { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Engine } from './engine.ts';
+import type { KeyIndexStatus } from './key-index/key-index.ts';
 import type { MemoryReport } from './cache/memory-budget.ts';
 import type { SyncSummary } from './commit-log/recent-syncs.ts';
 
@@ -31,6 +32,7 @@ export interface EngineStats extends SyncSummary {
   /** The size of the tables' summaries that are in memory, and of all of them. */
   readonly summaryBytes: number;
   readonly neededSummaryBytes: number;
+  readonly keyIndexes: readonly KeyIndexStatus[];
   readonly flushedBytes: number;
   readonly compactionSteps: number;
   readonly compactedInBytes: number;
@@ -74,6 +76,7 @@ export function engineStatsOf(engine: Engine): EngineStats {
     lookupDiskReads: engine.parts.lookup.diskReads,
     summaryBytes: engine.parts.summaries.loadedBytes,
     neededSummaryBytes: engine.parts.summaries.neededBytes,
+    keyIndexes: engine.parts.keyIndex.status(),
     flushedBytes: flusher.flushedBytes,
     compactionSteps: compactor.steps,
     compactedInBytes: compactor.bytesIn,

@@ -7,14 +7,15 @@ import { IncomingRangeTransfers } from './jobs/receive-range-job.ts';
 import { garbageSamplingJob } from './jobs/garbage-sampling-job.ts';
 import { loadFilterJob } from './jobs/load-filter-job.ts';
 import { scrubJob } from './jobs/scrub-job.ts';
+import { nameFileJob } from './jobs/name-file-job.ts';
 import { summaryJob } from './jobs/summary-job.ts';
 import { jobResourcesWithGlobalKeyFilter, type JobPorts } from './jobs/job-resources.ts';
 import { removeIfPossible } from './remove-files.ts';
 import { IoBufferPool } from './sstable/io-buffer-pool.ts';
 
-export function createStorageJobs(
-  ports: JobPorts,
-): Readonly<Record<'flush' | 'compact' | 'sample' | 'scrub' | 'remove' | 'receive' | 'filter' | 'summary', Job>> {
+type JobKind = 'flush' | 'compact' | 'sample' | 'scrub' | 'remove' | 'receive' | 'filter' | 'summary' | 'names';
+
+export function createStorageJobs(ports: JobPorts): Readonly<Record<JobKind, Job>> {
   const parts = { ...ports, bufferPool: new IoBufferPool() };
   const receptions = new IncomingRangeTransfers();
   return {
@@ -24,6 +25,7 @@ export function createStorageJobs(
       receptions.run(jobResourcesWithGlobalKeyFilter(parts, shared[1]), input, shared[2]),
     filter: (input, shared = []) => loadFilterJob(parts, input, shared),
     summary: (input, shared = []) => summaryJob(ports, input, shared),
+    names: (input, shared = []) => nameFileJob(parts, input, shared),
     remove: (input) => removeJob(ports, input),
     sample: (input, shared = []) => garbageSamplingJob(ports, input, shared),
     scrub: (input, shared = []) => scrubJob(ports, input, shared),

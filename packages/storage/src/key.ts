@@ -134,6 +134,24 @@ export interface KeyRange {
   readonly to?: Uint8Array;
 }
 
+export function encodeKey(bucket: number, position: number, name: Uint8Array = NO_BYTES): Uint8Array {
+  const key = new Uint8Array(KEY_PREFIX_BYTES + name.length);
+  writeKeyPrefix(key, 0, bucket, position);
+  key.set(name, KEY_PREFIX_BYTES);
+  return key;
+}
+
+export function keyRangeOfBucket(bucket: number): KeyRange {
+  const from = Uint8Array.of(bucket >>> 8, bucket);
+  return bucket === 0xffff ? { from } : { from, to: Uint8Array.of((bucket + 1) >>> 8, bucket + 1) };
+}
+
+/** The range of a database's keys whose ring positions are between `first` and `last`, inclusive. */
+export function keyRangeOfRingPositions(bucket: number, first: number, last: number): KeyRange {
+  const from = encodeKey(bucket, first);
+  return last >= 0xffffffff ? { ...keyRangeOfBucket(bucket), from } : { from, to: encodeKey(bucket, last + 1) };
+}
+
 export function compareKeys(a: Uint8Array, b: Uint8Array): number {
   return compareBytes(a, 0, a.length, b, 0, b.length);
 }

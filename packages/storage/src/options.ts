@@ -58,9 +58,16 @@ export interface EngineOptions {
   readonly compactionThreads: number;
   /** Scrub rate limit. 0 disables automatic scrubbing. */
   readonly scrubBytesPerSecond: number;
+  /**
+   * The databases that always have a key index. Others get one when it is first needed, unless this is `none`.
+   * Default: `auto`, which names none.
+   */
+  readonly keyIndex?: KeyIndexSetting;
   /** Open despite damage in the log or the manifest, skipping the unreadable parts and reporting each of them. */
   readonly salvage: boolean;
 }
+
+export type KeyIndexSetting = 'auto' | 'none' | readonly number[];
 
 const MIB = 1024 * 1024;
 
@@ -82,5 +89,6 @@ export const DEFAULT_ENGINE_OPTIONS: EngineOptions = {
   compactionBytesPerSecond: 64 * MIB,
   compactionThreads: 0,
   scrubBytesPerSecond: 1 * MIB,
+  keyIndex: 'auto',
   salvage: false,
 };

@@ -86,7 +86,10 @@ export class PointWriter {
     this.#log.append(stored, words, memtable.keyAt(ref), recordAt, end);
     memtable.publish(ref, key, view.ref, batch);
     this.publishedRecords += 1;
-    if (stored !== KEY_COUNT_UNCHANGED) this.#parts.counts.count(key.bucket, stored, batch);
+    if (stored !== KEY_COUNT_UNCHANGED) {
+      this.#parts.counts.count(key.bucket, stored, batch);
+      if (this.#parts.slotCounts.any) this.#parts.slotCounts.count(key, stored);
+    }
     if (ref !== view.ref && view.end > view.start) this.#parts.compactor.replaced.records += 1;
     if (view.from >= RECORD_FROM_FROZEN_MEMTABLE) this.#parts.compactor.replaced.add(view.end - view.start);
     // Evict the key from the record cache even if the read before this write reported the key as absent. That read may

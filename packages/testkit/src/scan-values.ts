@@ -5,7 +5,7 @@ import {
   winningSiblingValueLength,
 } from '@torc/base/record/encoded-record';
 import type { TorcNode } from '@torc/node/node';
-import { keyRangeOfBucket } from '@torc/node/store/ranges';
+import { keyRangeOfBucket } from '@torc/storage/key';
 import { RecordWalk, type ScanResumePoint } from '@torc/node/store/record-walk';
 
 /** Receives a key and its value as byte ranges, which are valid only during the call. */

@@ -23,6 +23,7 @@ export type {
   BatchResult,
   EvalOptions,
   GetOptions,
+  KeysOptions,
   PutOptions,
   ScanOptions,
   Store,
@@ -32,7 +33,13 @@ export type { ScriptValue } from '@torc/client/api/script-value';
 export type { Message, Subscription } from '@torc/client/api/subscription';
 export type { IncrementOptions, Transaction } from '@torc/client/api/views/atomic/transaction';
 export type { WatchOptions } from '@torc/client/api/key-wait';
-export type { EntriesOptions, JsonPutOptions, JsonView, UpdateOptions } from '@torc/client/api/views/json-view';
+export type {
+  EntriesOptions,
+  JsonPutOptions,
+  JsonView,
+  UpdateOptions,
+  ViewRangeOptions,
+} from '@torc/client/api/views/json-view';
 export type { ExpiryOptions, PutManyOptions } from '@torc/client/api/views/backend';
 export { InvalidValue } from '@torc/client/api/views/codec/invalid-value';
 export type { EncodedViewOptions, ViewOptions } from '@torc/client/api/views/codec/json-codec';
@@ -57,5 +64,6 @@ export type {
   StreamRangeOptions,
   StreamView,
 } from '@torc/client/api/views/stream-view';
+export type { Listing, ListingOptions } from '@torc/client/api/key-range';
 export type { Bounds } from '@torc/client/api/views/bounds';
 export type { SkipOptions } from '@torc/client/api/views/skip-invalid';

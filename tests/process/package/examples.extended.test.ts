@@ -11,11 +11,9 @@ const run = promisify(execFile);
 
 const PRINTED: Readonly<Record<string, readonly string[]>> = {
   game: ['leaderboard: ada 30, bob 25', 'of five concurrent payments, 3 succeeded', 'coins: 10 and 190'],
-  'session-store': [
-    'seen through node 1: /books /checkout',
-    'with node 2 killed: /books /checkout /thanks',
-    'ended: true and then: undefined',
-  ],
+  'issue-tracker': ['embedded', 'ring', 'connection'].map(
+    (form) => `${form}: #45 to #26, #25 to #6, #5 to #1; by Ada: #20 #40; closed 000020`,
+  ),
   'shopping-cart': [
     'before the cut: 1 book, 1 pen',
     'siblings after it: 2',

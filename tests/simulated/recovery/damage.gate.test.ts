@@ -7,7 +7,7 @@ import { test } from 'node:test';
 import { DamageError } from '@torc/base/errors';
 import { REPLICATION_STATE_BUCKET } from '@torc/ring/replication/replica-store/state-records';
 import { forEachRecordSync } from '@torc/ring/replication/replica-store/record-scan';
-import { keyRangeOfBucket } from '@torc/node/store/ranges';
+import { keyRangeOfBucket } from '@torc/storage/key';
 import { damagedRanges } from '@torc/storage/maintenance/damage';
 import { LWW_DB, type SimRing, valuesOf } from '@torc/testkit/sim-ring';
 import {

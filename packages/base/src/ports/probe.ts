@@ -201,6 +201,11 @@ export const PLANTED_BUGS = [
   'watch-forgets-purged-tombstone',
   'watched-read-from-replica',
   'exec-trusts-leaderless-read',
+  'range-ignores-holes',
+  'names-omit-tombstones',
+  'range-passes-slowest-source',
+  'range-lists-foreign-keys',
+  'range-checks-before-waiting',
 ] as const;
 
 export type PlantedBug = (typeof PLANTED_BUGS)[number];

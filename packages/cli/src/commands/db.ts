@@ -176,7 +176,8 @@ function listText(all: readonly DatabaseStatus[]): string {
     ...shardingWarnings(all),
     ...shardingLayoutChangeProblems(all.filter(({ isClosed }) => isClosed).map(({ db }) => db)),
   ];
-  return `${renderTable(rows)}\n${notes.join('\n')}\n${affectedCommandsText(all)}${budgetsText(all)}${levelsText(all)}`;
+  const sections = [affectedCommandsText, budgetsText, levelsText, keyIndexText].map((text) => text(all));
+  return `${renderTable(rows)}\n${notes.join('\n')}\n${sections.join('')}`;
 }
 
 function budgetsText(all: readonly DatabaseStatus[]): string {
@@ -190,6 +191,15 @@ function budgetsText(all: readonly DatabaseStatus[]): string {
   });
   const note = 'USED is the uncompressed live data on this node. All other databases share maxmemory.';
   return rows.length === 0 ? '' : `\n${renderTable(rows)}\n${note}\n`;
+}
+
+function keyIndexText(all: readonly DatabaseStatus[]): string {
+  const rows = all.flatMap(({ db, keyIndex }) => {
+    if (keyIndex === undefined) return [];
+    const built = numericCell(`${Math.floor(100 * keyIndex.progress)} %`);
+    return [{ DB: db, 'KEY INDEX': keyIndex.state, BUILT: built, SIZE: sizeCell(keyIndex.sizeBytes) }];
+  });
+  return rows.length === 0 ? '' : `\n${renderTable(rows)}\nEach node has its own key index. These are this node's.\n`;
 }
 
 function levelsText(all: readonly DatabaseStatus[]): string {

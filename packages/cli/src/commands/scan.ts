@@ -1,6 +1,9 @@
 /** `torc scan`: streams the keys of a node or ring. */
 import { once } from 'node:events';
 import process from 'node:process';
+import { TorcError } from '@torc/client/api/errors';
+import { INDEX_PROGRESS } from '@torc/client/api/key-range';
+import type { KeysOptions, Store } from '@torc/client/api/store';
 import { Glob } from '@torc/base/glob';
 import { AskError } from '@torc/server/net/ask-server';
 import { ErrorReply } from '@torc/wire/resp/reply';
@@ -18,21 +21,26 @@ import { COLLECTION_READERS } from '../keys/collection-reader.ts';
 import { EXIT_FAILED, withStoreConnection } from '../keys/with-store.ts';
 import { addExamples } from '../command-help.ts';
 
-interface ScanFlags extends KeyCommandFlags {
+const BOUNDS = ['gt', 'gte', 'lt', 'lte'] as const;
+
+interface ScanFlags extends KeyCommandFlags, Partial<Readonly<Record<(typeof BOUNDS)[number], string>>> {
   readonly prefix?: string;
   readonly match?: string;
-  readonly type?: string;
+  readonly type?: KeysOptions['type'];
+  readonly sorted: boolean;
+  readonly reverse: boolean;
   readonly limit: number;
   readonly count: boolean;
 }
 
 const NO_LIMIT = Number.MAX_SAFE_INTEGER;
+const INDEX_TIMEOUT_MS = 10_000;
 
 export function scanCommand(): Command {
   const command = new Command('scan')
     .summary('list keys')
     .description(
-      'List keys, one per line, in no particular order. Keys that are created or deleted during the scan may be omitted.',
+      'List keys, one per line, in no particular order unless --sorted is given. Keys that are created or deleted during the scan may be omitted.',
     )
     .option('--prefix <text>', 'list only keys with this prefix')
     .addOption(
@@ -46,6 +54,16 @@ export function scanCommand(): Command {
         .choices(['string', ...Object.keys(COLLECTION_READERS)])
         .conflicts('level'),
     )
+    .option(
+      '--sorted',
+      "list keys in byte order; without a hash tag in the prefix, this starts the database's key index",
+      false,
+    )
+    .addOption(sortedOption('--reverse', 'start at the highest key').default(false))
+    .addOption(sortedOption('--gt <key>', 'list only keys after this one').conflicts('gte'))
+    .addOption(sortedOption('--gte <key>', 'list only this key and later ones'))
+    .addOption(sortedOption('--lt <key>', 'list only keys before this one').conflicts('lte'))
+    .addOption(sortedOption('--lte <key>', 'list only this key and earlier ones'))
     .addOption(
       new Option('--limit <number>', 'stop after this many keys')
         .default(NO_LIMIT, 'all')
@@ -59,26 +77,27 @@ export function scanCommand(): Command {
     examples: [
       ['torc scan --prefix user: --limit 20', ''],
       ["torc scan --match 'user:*:name'", 'list the keys that match a pattern (quote it in the shell)'],
+      ['torc scan --prefix user: --reverse --limit 20', 'list the last twenty in byte order'],
       ['torc scan --count', 'count the keys'],
       ['torc scan --json | jq -r .key', 'print one JSON object per key'],
     ],
     notes: [
-      'A key may be listed twice if the ring changes during the scan. Use --hex or --json for keys that contain binary data.',
+      'Without --sorted, a key may be listed twice if the ring changes during the scan. Use --hex or --json for keys that contain binary data.',
     ],
   });
   return command.action(scan);
 }
 
+function sortedOption(flags: string, description: string): Option {
+  return new Option(flags, `${description}; implies --sorted`).implies({ sorted: true });
+}
+
 async function scan(flags: ScanFlags): Promise<void> {
-  const { limit, count, level, type } = flags;
+  const { limit, count } = flags;
   await withStoreConnection(flags, async (store) => {
     const { prefix, glob } = wantedOf(flags);
     let shown = 0;
-    const keys =
-      type === undefined
-        ? store.scan({ prefix, ...(level === undefined ? {} : { level }) })
-        : keysOfType(flags, prefix, type);
-    for await (const key of keys) {
+    for await (const key of keysOf(store, flags, prefix)) {
       if (glob?.matches(key, 0, key.length) === false) continue;
       shown += 1;
       if (!count && !process.stdout.write(lineOf(key, flags))) await once(process.stdout, 'drain');
@@ -87,6 +106,33 @@ async function scan(flags: ScanFlags): Promise<void> {
     if (count) process.stdout.write(flags.json ? `${JSON.stringify({ count: shown })}\n` : `${shown}\n`);
     return shown === 0 ? EXIT_FAILED : 0;
   });
+}
+
+function keysOf(store: Store, flags: ScanFlags, prefix: Uint8Array): AsyncIterable<Buffer> {
+  const { level, type, sorted } = flags;
+  const options = { prefix, ...(level === undefined ? {} : { level }) };
+  if (sorted) return sortedKeys(store, flags, options);
+  return type === undefined ? store.scan(options) : keysOfType(flags, prefix, type);
+}
+
+/** With a timeout of its own, the listing reports the progress of the index instead of waiting for it. */
+async function* sortedKeys(store: Store, flags: ScanFlags, common: KeysOptions): AsyncGenerator<Buffer> {
+  const { type, reverse, match, limit } = flags;
+  const bounds = BOUNDS.flatMap((name) =>
+    flags[name] === undefined ? [] : [[name, parseKeyArgument(flags[name], flags)]],
+  );
+  const options: KeysOptions = { ...common, ...Object.fromEntries(bounds), type, reverse };
+  for (let isReady = false; !isReady; ) {
+    try {
+      await store.keys({ ...options, limit: 1, timeoutMs: INDEX_TIMEOUT_MS }).next();
+      isReady = true;
+    } catch (error) {
+      const progress = error instanceof TorcError ? INDEX_PROGRESS.exec(error.message) : null;
+      if (progress === null) throw error;
+      process.stderr.write(`torc: ${progress[0]}\n`);
+    }
+  }
+  yield* store.keys({ ...options, limit: match === undefined ? limit : undefined });
 }
 
 /** Asks a single node, because a cursor can refer to that node's state. */

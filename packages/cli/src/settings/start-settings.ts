@@ -6,6 +6,7 @@
 import { existsSync } from 'node:fs';
 import { LOG_FORMATS, LOG_LEVELS } from '@torc/server/log/logger';
 import { defaultCompactionThreads, defaultMemtableBytes } from '@torc/server/process/memory-limit';
+import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { parseAdvertisedAddress } from '@torc/server/settings/node-address';
 import {
   DEFAULT_HINT_POLICY,
@@ -26,7 +27,7 @@ import {
   MAX_CONFIGURABLE_VALUE_BYTES,
   parseEventClasses,
 } from '@torc/server/serve-defaults';
-import { DEFAULT_ENGINE_OPTIONS as USUAL } from '@torc/storage/options';
+import { DEFAULT_ENGINE_OPTIONS as USUAL, type KeyIndexSetting } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
 import { parseLevel } from '../flags/data-flags.ts';
 import { sizeText } from '../flags/flag-values.ts';
@@ -454,6 +455,13 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         [0, 16],
         mapSettingToStorageEngineOption('compactionThreads'),
       ),
+      textSetting(
+        'key-index',
+        'databases',
+        'databases, such as 0,3-5, that always have an index for listing keys by prefix; with auto, only the first TORC.RANGE starts one; none deletes all',
+        'auto',
+        (text) => ({ engine: { keyIndex: parseKeyIndex(text) } }),
+      ),
       sizeSetting(
         'scrub-rate',
         'read rate of the background check for damaged tables, in bytes per second; 0 disables the check',
@@ -487,4 +495,9 @@ function levelSetting(access: 'read' | 'write'): Setting {
   const into = mapSettingToServerOption(`${access}Level`);
   const read = (text: string): StartOptions => into(parseLevel(text.toLowerCase()));
   return { ...textSetting(`${access}-level`, 'level', about, 'quorum', read), tomlType: 'number' };
+}
+
+function parseKeyIndex(text: string): KeyIndexSetting {
+  const word = text.toLowerCase();
+  return word === 'auto' || word === 'none' ? word : rethrowAsArgumentError(() => parseDatabaseList(text));
 }

@@ -88,6 +88,7 @@ function other(name: string, defaultValue: string | undefined): string {
     'bottom-codec': 'deflate',
     'upper-share': '0.5',
     'compaction-threads': '7',
+    'key-index': '0,3',
     memory: '2gb',
     memtable: '32mb',
     'maxmemory-policy': 'allkeys-lru',

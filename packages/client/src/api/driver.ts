@@ -92,7 +92,7 @@ export interface StoreDriver {
   /** Returns whether the key had a value. */
   remove(key: Uint8Array, call: PendingCall): boolean | Promise<boolean>;
   /** Yields pages of the keys that start with `prefix`. Each page is a separate `PendingCall` with its own timeout. */
-  pages(prefix: Uint8Array, beginCall: () => PendingCall): AsyncIterable<readonly Uint8Array[]>;
+  pages(prefix: Uint8Array, beginCall: () => PendingCall, type?: string): AsyncIterable<readonly Uint8Array[]>;
   resolve(key: Uint8Array, id: string, call: PendingCall): Resolution | Promise<Resolution>;
   eval(
     source: Uint8Array,

@@ -89,6 +89,12 @@ export class StoreCalls {
     });
   }
 
+  /** Sends a read that has no key. Copy any bytes that you pass on. */
+  sendToAnyNode(words: Words, options: CallOptions): Promise<ScriptValue> {
+    const command: RawCommand = { words, key: undefined, access: 'read', mayBlock: false, runsScript: false };
+    return this.run(options, false, (call) => this.submit(call, [], () => this.driver.command(command, call)));
+  }
+
   /** Passes a command of the library to the driver at once. */
   command(
     call: PendingCall,
@@ -117,11 +123,12 @@ export class StoreCalls {
   }
 
   /** Yields pages of the keys that start with `prefix`. The timeout applies to each page. */
-  pages(prefix: Uint8Array, options: CallOptions): AsyncIterable<readonly Uint8Array[]> {
-    return this.driver.pages(prefix, () => {
+  pages(prefix: Uint8Array, options: CallOptions, type?: string): AsyncIterable<readonly Uint8Array[]> {
+    const beginCall = (): PendingCall => {
       if (this.isClosed) throw closedError();
       return new PendingCall(this.clock, options, this.timeoutMs, false);
-    });
+    };
+    return this.driver.pages(prefix, beginCall, type);
   }
 
   /** Runs `work` after this store's earlier updates of the keys have ended. `deadline` limits only the wait. */
@@ -193,9 +200,9 @@ export function closedError(): TorcError {
   return new TorcError('closed', 'the store is closed');
 }
 
-/** The keys of a command that the library has built. Only `MGET` and scripts can have more than the first. */
+/** The keys of a command that the library has built. Only `MGET`, `DEL` and scripts can have more than the first. */
 function keysOf(words: Words, first: Uint8Array): Words {
-  if (words[0] === 'MGET') return words;
+  if (words[0] === 'MGET' || words[0] === 'DEL') return words;
   return words[0] === 'EVAL' || words[0] === 'EVAL_RO' ? words.slice(3, 3 + Number(words[2])) : [first];
 }
 

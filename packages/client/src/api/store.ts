@@ -11,6 +11,7 @@ import { Context } from './context.ts';
 import { Deadline } from './deadline.ts';
 import type { Applied, Reading, Resolution, StoreDriver, WriteParameters } from './driver.ts';
 import { TorcError } from './errors.ts';
+import { type ItemFetcher, type Listing, LISTING_OPTIONS, listingOf, type ListingOptions } from './key-range.ts';
 import { type WatchOptions, watchKey } from './key-wait.ts';
 import { type KnownOptions, warnOfIgnoredOptions } from './options.ts';
 import { rawCommandOf } from './raw-command.ts';
@@ -20,6 +21,7 @@ import { Session } from './session.ts';
 import { closedError, StoreCalls } from './store-calls.ts';
 import { Subscription } from './subscription.ts';
 import { EXPIRY_OPTIONS, type KeyCommand, type PutManyOptions, WRITE_OPTIONS } from './views/backend.ts';
+import type { Bounds } from './views/bounds.ts';
 import { durationWord, entriesOf, expiryWords, integerWord, nameBytes } from './views/command-words.ts';
 import { HashView } from './views/hash-view.ts';
 import { type EncodedViewOptions, JsonCodec, type ViewOptions } from './views/codec/json-codec.ts';
@@ -56,6 +58,14 @@ export interface ScanOptions extends Omit<CallOptions, 'timeoutMs'> {
   readonly timeoutMs?: number;
 }
 
+/** The options of `Store.keys`. Its bounds are whole keys. */
+export interface KeysOptions extends ListingOptions, Bounds<Bytes> {
+  /** Only keys that begin with this. */
+  readonly prefix?: Bytes | undefined;
+  /** Only keys of this type. */
+  readonly type?: 'string' | 'hash' | 'list' | 'set' | 'zset' | 'stream' | undefined;
+}
+
 export interface EvalOptions extends CallOptions {
   /** The script's `KEYS`. In a sharded database, the script is faster if they share a hash tag. */
   readonly keys?: readonly Bytes[];
@@ -88,6 +98,7 @@ const UPDATE_OPTIONS: KnownOptions<Omit<PutOptions, 'context'>> = { id: 'other',
 const PUT_OPTIONS: KnownOptions<PutOptions> = { context: 'other', ...UPDATE_OPTIONS };
 const INCREMENT_OPTIONS: KnownOptions<IncrementOptions> = { expiresInMs: 'other', ...CALL_OPTIONS };
 const SCAN_OPTIONS: KnownOptions<ScanOptions> = { prefix: 'other', ...CALL_OPTIONS };
+const KEYS_OPTIONS: KnownOptions<KeysOptions> = { type: 'other', ...LISTING_OPTIONS };
 const EVAL_OPTIONS: KnownOptions<EvalOptions> = { keys: 'other', args: 'other', ...CALL_OPTIONS };
 const PUBLISH_OPTIONS: KnownOptions<Omit<CallOptions, 'level'>> = { timeoutMs: 'other', signal: 'other' };
 const SUBSCRIBE_OPTIONS: KnownOptions<SubscribeOptions> = {
@@ -290,6 +301,20 @@ export class Store {
     for await (const page of this.#calls.pages(prefix, options)) {
       for (const key of page) yield bufferOf(key);
     }
+  }
+
+  /**
+   * Lists keys of all types in byte order. A key that exists throughout is listed exactly once. Like `JsonView.range`,
+   * it may start the database's key index.
+   */
+  keys(options: KeysOptions = {}): Listing<NodeBuffer> {
+    warnOfIgnoredOptions('keys', options, KEYS_OPTIONS);
+    const keyOf = (key: Bytes): Uint8Array => bytesOf('key', key);
+    const fetch: ItemFetcher<NodeBuffer> = (keys) => keys.map((key) => [key, Buffer.from(key)]);
+    return listingOf(() => {
+      const request = { prefix: bytesOf('prefix', options.prefix ?? ''), type: options.type, options, keyOf };
+      return { calls: this.#calls, request, fetch };
+    }, options.cursor);
   }
 
   /** Checks whether a write that failed with `UnknownOutcome` was applied. Pass the `id` of that error. */

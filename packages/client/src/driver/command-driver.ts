@@ -108,6 +108,7 @@ export class RedisCommandStoreDriver implements StoreDriver {
   async *pages(
     prefix: Uint8Array,
     beginCall: () => PendingCall,
+    type?: string,
   ): AsyncGenerator<readonly Uint8Array[], void, undefined> {
     const match = prefix.length === 0 ? [] : ['MATCH', globOf(prefix)];
     let cursor = '0';
@@ -115,7 +116,7 @@ export class RedisCommandStoreDriver implements StoreDriver {
       const call = beginCall();
       const level = call.level ?? this.#options.readLevel;
       const connectionLevel = this.#channel.isRedisOnly ? undefined : level;
-      const args = [name, cursor, ...match, 'COUNT', String(PAGE_KEYS)];
+      const args = [name, cursor, ...match, 'COUNT', String(PAGE_KEYS), ...(type === undefined ? [] : ['TYPE', type])];
       return call.run(() =>
         this.#ask(call, { key: undefined, args, mayRepeat: true, connectionLevel }, parseScanReply),
       );

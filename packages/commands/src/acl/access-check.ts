@@ -51,6 +51,8 @@ function refusalOf(call: Call, command: Command, db: number): string | undefined
   const lacksEveryKey = denial.reason === 'key' && denial.key === undefined;
   if (lacksEveryKey && command.patternRefusal !== undefined) return command.patternRefusal(args);
   const needs = new CommandPermissions(command, args, db);
+  if (denial.reason === 'key' && denial.key?.isPrefix === true)
+    return 'NOPERM this user has no permissions to read every key with this prefix: use a longer prefix, or SCAN';
   const isNamed = denial.reason === 'channel' || (denial.reason === 'key' && denial.key !== undefined);
   const what = isNamed ? `access one of the ${denial.reason}s used as arguments` : describeDenial(denial, needs);
   return `NOPERM this user has no permissions to ${what}`;

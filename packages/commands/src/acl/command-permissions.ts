@@ -27,6 +27,11 @@ export class CommandPermissions implements RequiredPermissions {
     this.everyKey = command.everyKeyAccess ?? (command.patternRefusal?.(args) === undefined ? 0 : KEY_READ_PERMISSION);
     this.channels = channelsOf(command.channels, args);
     this.#args = args;
+    const { prefixAt: at = args.count } = command;
+    if (at < args.count) {
+      const [start, end] = [args.starts[at] as number, args.ends[at] as number];
+      this.keys.push({ start, end, access: KEY_READ_PERMISSION, isPrefix: true });
+    }
     for (const spec of command.keySpecs) {
       const access = command.keyAccess?.(args) ?? accessOf(spec);
       for (const arg of keyIndexesOfSpec(spec, args)) {

@@ -12,6 +12,8 @@ export interface RequiredKeyAccess {
    * permission suffices, as for a command that only tests whether the key exists.
    */
   readonly access: number;
+  /** Whether the command needs this access to every key that begins with these bytes. */
+  readonly isPrefix?: boolean;
 }
 
 export interface RequiredChannelAccess {
@@ -103,6 +105,12 @@ export class CompiledAclRights {
     return this.#selectors.some((selector) => selector.hasChannel(channel));
   }
 
+  /** Whether one selector allows reading every key of a database that begins with this prefix. */
+  readsPrefix(database: number, prefix: Uint8Array): boolean {
+    const needed = { start: 0, end: prefix.length, access: KEY_READ_PERMISSION, isPrefix: true };
+    return this.#selectors.some((selector) => selector.hasDatabase(database) && selector.hasKey(prefix, needed));
+  }
+
   /**
    * Returns a filter that accepts the keys of a database that this user may read, through any of the user's ACL
    * selectors. Returns `undefined` if the user may read all keys.
@@ -179,9 +187,10 @@ class SelectorRights {
    * Whether this selector's key patterns allow the needed access to the key. As in Redis, one pattern must grant all of
    * that access: read and write permissions from different patterns are not combined.
    */
-  hasKey(bytes: Uint8Array, { start, end, access: needed }: RequiredKeyAccess): boolean {
+  hasKey(bytes: Uint8Array, { start, end, access: needed, isPrefix }: RequiredKeyAccess): boolean {
     for (const { glob, access } of this.#patterns) {
-      if ((access & needed) === needed && glob.matches(bytes, start, end)) return true;
+      if ((access & needed) !== needed) continue;
+      if (isPrefix === true ? glob.matchesAllFrom(bytes, start, end) : glob.matches(bytes, start, end)) return true;
     }
     return false;
   }

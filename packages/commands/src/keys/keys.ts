@@ -2,12 +2,14 @@
 import { Glob } from '@torc/base/glob';
 import type { NodeLimits } from '@torc/node/limits';
 import type { KeyVisitor } from '@torc/node/store/key-walk';
-import type { RingPositionRange } from '@torc/wire/peer/messages';
+import type { RingPositionRange } from '@torc/wire/peer/listing-messages';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call } from '../call.ts';
 import { TorcLimitError } from '../errors.ts';
-import type { ReplyRenderer } from '../render.ts';
+import { renderRejectedRequest, type ReplyRenderer } from '../render.ts';
+import { scanConsistencyLevelOf } from '../routing/levels.ts';
+import { forEachKeyOfPrefix, prefersNameOrder } from './name-pages.ts';
 import { keyFilterForSlotsLedByThisNode } from '../routing/slots-scanned-by-this-node.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
@@ -28,16 +30,19 @@ const keys: CommandTableRow = {
   tips: ['request_policy:all_shards', 'nondeterministic_output_order'],
   since: '1.0.0',
   summary: 'Returns every key in the database that matches a pattern.',
-  complexity: 'O(N)',
+  complexity: 'O(N), or less for a prefix with a hash tag or a key index',
   syntax: 'pattern:pattern',
   scansRing: true,
   ...defineAsyncCommandHandlers(async (call) => {
-    const matches = new Matches(call);
+    const glob = new Glob(call.copy(1));
+    const matches = new Matches(call, glob);
     if (call.origin.crossSlot !== undefined) return listForScript(call, matches);
+    const ordered = prefersNameOrder(call, glob.literalPrefix()) ? await listInNameOrder(call, glob) : undefined;
+    if (ordered !== undefined) return ordered;
     return (await forEachAclReadableKey(call, matches.positions, matches.add)) ?? matches.render;
   }),
   ...defineWholeDatabaseHandlers(function* (call): TimeSlicedSteps {
-    const matches = new Matches(call);
+    const matches = new Matches(call, new Glob(call.copy(1)));
     yield* keyListerForCurrentTransaction(call).list(
       { ...matches.positions, maxKeys: Infinity },
       ifVisible(call, matches.add),
@@ -58,8 +63,8 @@ class Matches {
   /** The error reply, once the keys exceed the limits. */
   error: string | undefined;
 
-  constructor(call: Call) {
-    this.#glob = new Glob(call.copy(1));
+  constructor(call: Call, glob: Glob) {
+    this.#glob = glob;
     this.positions = positionsMatching(this.#glob);
     this.#limits = call.node.limits;
   }
@@ -81,6 +86,19 @@ class Matches {
     reply.reserveValues(this.#found.end);
     reply.append(this.#found);
   };
+}
+
+/** Resolves to `undefined` if only a scan can find the keys. */
+async function listInNameOrder(call: Call, glob: Glob): Promise<ReplyRenderer | undefined> {
+  const { db, ringHost, session } = call;
+  const matches = new Matches(call, glob);
+  const isVisible = session.visibleKeys(db);
+  const listing = { prefix: glob.literalPrefix(), isWanted: ringHost && keyFilterForSlotsLedByThisNode(ringHost, db) };
+  const add = (key: Uint8Array): boolean =>
+    isVisible?.(key, 0, key.length) !== false && matches.add(key, 0, key.length);
+  const failed = await forEachKeyOfPrefix(call, listing, add);
+  if (failed === undefined) return matches.render;
+  return failed.code === 'unsupported' ? undefined : renderRejectedRequest(failed);
 }
 
 async function listForScript(call: Call, matches: Matches): Promise<ReplyRenderer> {
@@ -106,15 +124,17 @@ const dbsize: CommandTableRow = {
   categories: ['keyspace'],
   tips: ['request_policy:all_shards', 'response_policy:agg_sum'],
   since: '1.0.0',
-  summary:
-    'Counts the keys in the database, including expired ones that are not deleted yet. A sharded database is scanned, and counts only live keys.',
+  summary: 'Counts the keys in the database, including expired ones that are not deleted yet.',
   ...defineWholeDatabaseHandlers(countKeys),
   comesAfterAll: true,
-  async onRing(call, _ring, ringHost) {
+  async onRing(call, ring, ringHost) {
     const { db } = call;
-    const isInScope = keyFilterForSlotsLedByThisNode(ringHost, db)?.(0) ?? true;
-    const reply = isInScope ? await runAtDatabaseLeader(call, ringHost, db, 'DBSIZE') : undefined;
-    return reply === undefined ? countByScan(call) : (into) => into.raw(reply);
+    const isWanted = keyFilterForSlotsLedByThisNode(ringHost, db);
+    const reply = isWanted?.(0) === false ? undefined : await runAtDatabaseLeader(call, ringHost, db, 'DBSIZE');
+    if (reply !== undefined) return (into) => into.raw(reply);
+    const count = await ring.countKeys({ bucket: db, level: scanConsistencyLevelOf(call), isWanted });
+    if (typeof count === 'number') return (into) => into.integer(count);
+    return count.code === 'unsupported' ? countByScan(call) : renderRejectedRequest(count);
   },
 };
 
@@ -122,7 +142,7 @@ function* countKeys(call: Call): TimeSlicedSteps {
   call.reply.integer(yield* keyListerForCurrentTransaction(call).countExactly());
 }
 
-/** A node's own count would include the partitions that it follows. A scan can also do without a leader. */
+/** Needed while a node runs release 0.5, and until the keys of a large flush have been freed. */
 async function countByScan(call: Call): Promise<ReplyRenderer> {
   let count = 0;
   const counted = (): boolean => {

@@ -3,7 +3,7 @@ import { assert } from '@torc/base/assert';
 import { Glob } from '@torc/base/glob';
 import { COLLECTION_PAGE_VALUE_TYPE, TYPE_NAMES, type ValueType } from '@torc/base/record/value-type';
 import type { KeyVisitor, KeyWalkOptions, NextScanPageStart } from '@torc/node/store/key-walk';
-import type { RingPositionRange } from '@torc/wire/peer/messages';
+import type { RingPositionRange } from '@torc/wire/peer/listing-messages';
 import type { KeyFilter } from '../acl/rights.ts';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -15,6 +15,7 @@ import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { clampToSafeInteger } from '../values/int64.ts';
 import { isHiddenByOwnWrite, keysCreatedByOwnWrites, SCAN_FAILED_ERROR } from './listing-overlay.ts';
+import { prefersNameOrder, readWholePrefix } from './name-pages.ts';
 import { positionsMatching } from './pattern-positions.ts';
 import { type KeysPage, ScanPageBuilder } from './scan-page-builder.ts';
 import { defineAsyncCommandHandlers } from './walk.ts';
@@ -74,6 +75,8 @@ async function scanPage(call: Call, isExact: boolean): Promise<ReplyRenderer> {
   if (typeof asked === 'string') return renderError(asked);
   // SCAN never returns a cursor above 2^53. Treat such a cursor as the end of the scan.
   if (!Number.isSafeInteger(asked.cursor)) return render(END);
+  const whole = mayReturnWholePrefix(call, asked) ? await wholePrefixReply(call, asked, isExact) : undefined;
+  if (whole !== undefined) return whole;
   const builder = new ScanPageBuilder(asked.cursor, asked.count, !isExact, asked.positions.from);
   const { db, ringHost } = call;
   if (ringHost !== undefined) return scanRing(call, ringHost, asked, builder, isExact);
@@ -85,6 +88,20 @@ async function scanPage(call: Call, isExact: boolean): Promise<ReplyRenderer> {
     page = builder.add({ cursor: cursorAfter(call, end), keys });
   }
   return render(page);
+}
+
+/** A script must also see its own writes, and often cannot take more keys at once than it has asked for. */
+function mayReturnWholePrefix(call: Call, { cursor, glob }: ScanOptions): boolean {
+  if (cursor !== 0 || glob === undefined || call.origin.crossSlot !== undefined) return false;
+  return prefersNameOrder(call, glob.literalPrefix());
+}
+
+async function wholePrefixReply(call: Call, asked: ScanOptions, isExact: boolean): Promise<ReplyRenderer | undefined> {
+  const prefix = (asked.glob as Glob).literalPrefix();
+  const scope = isExact ? undefined : call.ringHost?.scanScope?.of(call.db);
+  const keys = await readWholePrefix(call, { prefix, type: asked.type, isWanted: scope });
+  if (keys === undefined || 'outcome' in keys) return keys && renderRejectedRequest(keys);
+  return render({ cursor: 0, keys: keys.filter((key) => isWanted(asked, key, 0, key.length)) });
 }
 
 async function scanRing(
@@ -193,11 +210,15 @@ function parse(call: Call): ScanOptions | string {
       asked.glob = glob.isAll ? undefined : glob;
       asked.positions = positionsMatching(glob);
     } else if (call.isWord(at, 'type')) {
-      const type = TYPE_NAMES.findIndex((name) => call.isWord(at + 1, name));
-      asked.type = type < 0 ? COLLECTION_PAGE_VALUE_TYPE : (type as ValueType);
+      asked.type = valueTypeArg(call, at + 1) ?? COLLECTION_PAGE_VALUE_TYPE;
     } else return SYNTAX_ERROR;
   }
   return asked;
+}
+
+export function valueTypeArg(call: Call, arg: number): ValueType | undefined {
+  const type = TYPE_NAMES.findIndex((name) => call.isWord(arg, name));
+  return type < 0 ? undefined : (type as ValueType);
 }
 
 /** As in Redis, any 64-bit number is accepted. */

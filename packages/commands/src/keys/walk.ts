@@ -57,10 +57,10 @@ export async function forEachAclReadableKey(
   return failed && renderRejectedRequest(failed);
 }
 
-const PAGE_KEYS = 1024;
+export const PAGE_KEYS = 1024;
 
 /** The time limit for one command's iteration over the keys. Published in `docs/reference/limits.md`. */
-const MAX_WALK_MS = 60_000;
+export const MAX_WALK_MS = 60_000;
 
 const TOO_LONG: RejectedOutcome = {
   outcome: 'rejected',
@@ -72,6 +72,12 @@ const ENDED: RejectedOutcome = {
   code: 'stopped',
   text: 'the connection is closing or the node is stopping',
 };
+
+/** Returns the reason why a walk over a ring's keys must not read another page, if there is one. */
+export function interruptionOfWalk({ session }: Call, ring: RingApi, endMs: number): RejectedOutcome | undefined {
+  if (session.closing) return ENDED;
+  return ring.monotonicMs() >= endMs ? TOO_LONG : undefined;
+}
 
 export interface RingScanOptions {
   readonly db: number;
@@ -98,9 +104,9 @@ export async function scanRingKeys(
   const endMs = ring.monotonicMs() + MAX_WALK_MS;
   let cursor = firstCursorAtRingPosition(from);
   do {
-    if (call.session.closing) return ENDED;
-    if (ring.monotonicMs() >= endMs) return TOO_LONG;
-    const page = await ring.scan({ bucket: db, cursor, to, count: PAGE_KEYS, level, writeLevel, isWanted });
+    const page =
+      interruptionOfWalk(call, ring, endMs) ??
+      (await ring.scan({ bucket: db, cursor, to, count: PAGE_KEYS, level, writeLevel, isWanted }));
     if (page.outcome === 'rejected') return page;
     if (await take(page.keys)) return undefined;
     cursor = page.cursor;

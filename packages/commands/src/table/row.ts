@@ -186,6 +186,7 @@ function command(row: CommandTableRow, group: CommandGroup, subcommands?: readon
     keyAccess: row.keyAccess,
     everyKeyAccess: row.everyKeyAccess,
     patternRefusal: row.patternRefusal,
+    prefixAt: row.prefixAt,
     databases: row.databases,
     isSecret: row.isSecret,
     needsConnection: row.needsConnection ?? group === 'transactions',

@@ -1,6 +1,6 @@
 /** Collects from all members what they store in each database, and answers their requests for the same. */
 import type { Disk } from '@torc/base/ports/disk';
-import { collectionPageBucketOf } from '@torc/storage/key';
+import { collectionPageBucketOf, keyRangeOfBucket } from '@torc/storage/key';
 import { STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import type { DatabaseStatsReply } from '@torc/wire/peer/database-messages';
 import type { PageGarbageCollector } from '@torc/node/collector/collector';
@@ -8,7 +8,6 @@ import { freeDiskBytesOf } from '@torc/node/free-bytes';
 import { type ReplyBody, refusalReply } from '@torc/ring/peers/peer-request';
 import type { ReplicationHost } from '@torc/ring/replication/replication-host';
 import type { PickNodeDependencies } from '@torc/ring/shared-parts';
-import { keyRangeOfBucket } from '@torc/node/store/ranges';
 import { storedDatabaseSizes } from './stored-databases.ts';
 
 const TIMEOUT_MS = 1000;

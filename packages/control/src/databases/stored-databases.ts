@@ -1,10 +1,9 @@
 /** Measures what one node stores in each database. It reads nothing from disk. */
 import { estimateRangeBytes, estimateSmallRangeBytes } from '@torc/storage/compaction/range-size';
 import type { Engine } from '@torc/storage/engine';
-import { collectionPageBucketOf, flushMarkBucketOf, transactionBucketOf } from '@torc/storage/key';
+import { collectionPageBucketOf, flushMarkBucketOf, transactionBucketOf, keyRangeOfBucket } from '@torc/storage/key';
 import { type BucketSize, estimateBucketSizes } from '@torc/storage/memtable/bucket-sizes';
 import type { NodeDatabaseStats } from '@torc/wire/peer/database-messages';
-import { keyRangeOfBucket } from '@torc/node/store/ranges';
 
 /** A database's size is that of its part of the tables, plus the uncompressed writes that are not in a table yet. */
 export function storedDatabaseSizes(engine: Engine, databases: readonly number[]): NodeDatabaseStats[] {

@@ -18,14 +18,13 @@ import {
 } from '@torc/base/record/encoded-record';
 import { readCollectionId } from '@torc/collections/pages/head';
 import { type CollectionId, COLLECTION_OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
-import { EngineKey, collectionPageBucketOf } from '@torc/storage/key';
+import { EngineKey, collectionPageBucketOf, keyRangeOfBucket } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import { handleBackgroundError } from '@torc/storage/background-errors';
 import type { ReplicationHost } from '@torc/ring/replication/replication-host';
 import { isUnsharded } from '@torc/ring/request';
 import { isCollectionValueType } from '@torc/node/store/collections/garbage-queue';
 import { collectionIdOfPage, keyAfterCollectionPages, pageNumberOfKey } from '@torc/node/store/collections/page-key';
-import { keyRangeOfBucket } from '@torc/node/store/ranges';
 import { RecordWalk } from '@torc/node/store/record-walk';
 import { sleep } from '@torc/node/time/sleep';
 import { relocateCollection, type CollectionRelocationDeps } from './relocate-collection.ts';

@@ -9,6 +9,7 @@ import { placementClassNamed, type Bucket } from '@torc/cluster/topology/topolog
 import type { DatabaseMultiSlotUsage } from '@torc/node/usage/multi-slot-usage-record';
 import type { BudgetStatus } from '@torc/node/eviction/budget';
 import type { Levels } from '@torc/node/levels/default-levels';
+import type { KeyIndexStatus } from '@torc/storage/key-index/key-index';
 import type { TorcNode } from '@torc/node/node';
 import type { MemberDatabaseStatsReport } from '../databases/database-survey.ts';
 import { storedDatabaseSizes, tableBytesOfDatabase } from '../databases/stored-databases.ts';
@@ -39,6 +40,8 @@ export interface DatabaseStatus {
   readonly cache?: Omit<BudgetStatus, 'db'>;
   /** The database's own default consistency levels. Absent if it has none. */
   readonly levels?: Partial<Levels>;
+  /** The database's key index on the node that was asked. Absent if it has none. */
+  readonly keyIndex?: Omit<KeyIndexStatus, 'db'>;
   /** The members that have not confirmed the database's current levels or budget. Absent if there are none. */
   readonly pendingMembers?: readonly string[];
   /** Present while a change of the layout is unfinished. */
@@ -95,6 +98,7 @@ export function databaseStatus(
     use: layout === 'unsharded' ? node.uses.of(db) : null,
     ...cacheFieldOf(node, db),
     ...levelsFieldOf(node, db),
+    ...keyIndexFieldOf(node, db),
     ...(pendingMembers.length > 0 && { pendingMembers }),
   };
 }
@@ -137,6 +141,7 @@ export function standaloneDatabases(node: TorcNode): DatabaseStatus[] {
       use,
       ...cacheFieldOf(node, db),
       ...levelsFieldOf(node, db),
+      ...keyIndexFieldOf(node, db),
     };
   });
 }
@@ -144,6 +149,11 @@ export function standaloneDatabases(node: TorcNode): DatabaseStatus[] {
 function cacheFieldOf({ evictor }: TorcNode, db: number): Pick<DatabaseStatus, 'cache'> {
   const own = evictor.status().budgets.find((budget) => budget.db === db);
   return own === undefined ? {} : { cache: { maxBytes: own.maxBytes, policy: own.policy, liveBytes: own.liveBytes } };
+}
+
+function keyIndexFieldOf({ engine }: TorcNode, db: number): Pick<DatabaseStatus, 'keyIndex'> {
+  const own = engine.parts.keyIndex.status().find((one) => one.db === db);
+  return own === undefined ? {} : { keyIndex: { state: own.state, sizeBytes: own.sizeBytes, progress: own.progress } };
 }
 
 function levelsFieldOf(node: TorcNode, db: number): Pick<DatabaseStatus, 'levels'> {

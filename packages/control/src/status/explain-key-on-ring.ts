@@ -9,7 +9,7 @@ import { levelText, NAMED_LEVELS, type Level } from '@torc/base/consistency-leve
 import type { PlacedReplica } from '@torc/cluster/topology/topology';
 import { fetchRecord } from '@torc/ring/peers/fetch-record';
 import type { KeyLocation } from '@torc/ring/membership/ring-view';
-import { confirmPartitionHasLeader } from '@torc/ring/scan/key-lister';
+import { confirmPartitionHasLeader } from '@torc/ring/scan/source-check';
 import { formatSiblingValue } from '@torc/node/store/explain';
 import type { RingMember } from '../member.ts';
 

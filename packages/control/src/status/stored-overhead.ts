@@ -1,10 +1,9 @@
 /** Estimates how much of a node's tables and log is not live data. Reads nothing from the disk. */
 import { estimateLiveBytes, estimateRangeBytes } from '@torc/storage/compaction/range-size';
-import { collectionPageBucketOf } from '@torc/storage/key';
+import { collectionPageBucketOf, keyRangeOfBucket } from '@torc/storage/key';
 import { sumTableMeta } from '@torc/storage/version/version';
 import { TOMBSTONE_BYTES } from '@torc/node/eviction/disk-guard';
 import type { TorcNode } from '@torc/node/node';
-import { keyRangeOfBucket } from '@torc/node/store/ranges';
 import { memberOf } from '../member.ts';
 
 export interface StoredOverhead {

@@ -27,12 +27,12 @@ import {
 import type { Engine } from '@torc/storage/engine';
 import { hideFlushedRecords } from '@torc/storage/flush-marks/hiding-cursor';
 import { PendingMarks } from '@torc/storage/flush-marks/pending-marks';
-import { databaseOfBucket, EngineKey, FIRST_COLLECTION_PAGE_BUCKET } from '@torc/storage/key';
+import { databaseOfBucket, EngineKey, FIRST_COLLECTION_PAGE_BUCKET, keyRangeOfBucket } from '@torc/storage/key';
 import { cursorOverCurrentData } from '@torc/storage/read/snapshot';
 import { CollectionStore, type PageReader } from '../store/collections/collection-store.ts';
 import { isCollectionValueType } from '../store/collections/garbage-queue.ts';
 import { encodedPageKey, collectionIdOfPage, PageKey } from '../store/collections/page-key.ts';
-import { keyRangeOfBucket, isCursorKeyBelowUpperBound } from '../store/ranges.ts';
+import { isCursorKeyBelowUpperBound } from '../store/ranges.ts';
 
 /** Records in the order of their engine keys. They must not change during a check. */
 export interface SortedRecordSource {

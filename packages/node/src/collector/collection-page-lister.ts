@@ -6,7 +6,7 @@ import { DamageError } from '@torc/base/errors';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import type { CollectionId } from '@torc/collections/pages/page-store';
 import type { Engine } from '@torc/storage/engine';
-import { collectionPageBucketOf } from '@torc/storage/key';
+import { collectionPageBucketOf, keyRangeOfBucket } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import {
   encodedPageKey,
@@ -15,7 +15,7 @@ import {
   PageKey,
   keyRangeOfCollectionPages,
 } from '../store/collections/page-key.ts';
-import { keyRangeOfBucket, isCursorKeyBelowUpperBound } from '../store/ranges.ts';
+import { isCursorKeyBelowUpperBound } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 
 /** Records read for one list. It bounds the entry that frees them to about 25 KiB. */

@@ -11,12 +11,11 @@ import { winningSiblingType, winningSiblingValueOffset } from '@torc/base/record
 import { readCollectionId } from '@torc/collections/pages/head';
 import { type CollectionId, COLLECTION_OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
 import { discardDamagedRangesWithin, markKeyRangeDamaged } from '@torc/storage/maintenance/damage';
-import { EngineKey } from '@torc/storage/key';
+import { EngineKey, keyRangeOfBucket } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import { type GarbageEntry, isCollectionValueType } from '../store/collections/garbage-queue.ts';
 import { keyRangeOfCollectionPages } from '../store/collections/page-key.ts';
-import { keyRangeOfBucket } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 import type { PageCollectorStepDeps } from './page-collector-step.ts';
 

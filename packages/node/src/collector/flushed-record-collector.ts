@@ -17,9 +17,14 @@ import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { copyToSlab } from '@torc/base/slab';
 import { runInBackground } from '@torc/storage/background-errors';
 import { POSITIONS_PER_SLOT_GROUP, type SlotGroupRange, slotGroupsOfPart } from '@torc/storage/flush-marks/mark';
-import { collectionPageBucketOf, compareKeys, EngineKey, type KeyRange } from '@torc/storage/key';
+import {
+  collectionPageBucketOf,
+  compareKeys,
+  EngineKey,
+  type KeyRange,
+  keyRangeOfRingPositions,
+} from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
-import { keyRangeOfRingPositions } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 import { sleep } from '../time/sleep.ts';
 import type { BackgroundWorkPacer } from '../pacing/background-work-pacer.ts';

@@ -10,11 +10,11 @@ import { runInBackground } from '@torc/storage/background-errors';
 import { minGarbageBytesToReclaim } from '@torc/storage/background/space-budget';
 import { uncompressedTableBytes } from '@torc/storage/compaction/overwritten-bytes';
 import { estimateLiveBytes, estimateRangeBytes } from '@torc/storage/compaction/range-size';
-import { collectionPageBucketOf, type KeyRange } from '@torc/storage/key';
+import { collectionPageBucketOf, type KeyRange, keyRangeOfBucket } from '@torc/storage/key';
 import type { SortedRun } from '@torc/storage/version/version';
 import { freeDiskBytesOf } from '../free-bytes.ts';
 import type { EvictionParts } from './eviction-parts.ts';
-import { enclosingKeyRangeOf, keyRangeOfBucket } from '../store/ranges.ts';
+import { enclosingKeyRangeOf } from '../store/ranges.ts';
 
 /** The fraction of the available space that live data may take. The rest is for garbage and for compaction. */
 const LIVE_SHARE = 0.6;

@@ -9,11 +9,10 @@
 import { DamageError, DiskError } from '@torc/base/errors';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { estimateRangeBytes } from '@torc/storage/compaction/range-size';
-import { collectionPageBucketOf, type KeyRange } from '@torc/storage/key';
+import { collectionPageBucketOf, type KeyRange, keyRangeOfRingPositions } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import type { EvictionParts } from './eviction-parts.ts';
 import { BACKGROUND_SLICE_MS } from '../pacing/background-work-pacer.ts';
-import { keyRangeOfRingPositions } from '../store/ranges.ts';
 import { RecordWalk } from '../store/record-walk.ts';
 import { type MeteredDatabase, POSITIONS, type Shard, type SizeLedger } from './size-ledger.ts';
 import { unstoredBytesOf } from './unstored-bytes.ts';

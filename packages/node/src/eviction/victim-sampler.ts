@@ -19,13 +19,12 @@ import {
 } from '@torc/base/record/encoded-record';
 import { readCollectionId } from '@torc/collections/pages/head';
 import type { CollectionId } from '@torc/collections/pages/page-store';
-import { EngineKey } from '@torc/storage/key';
+import { EngineKey, keyRangeOfRingPositions } from '@torc/storage/key';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import type { EvictionParts } from './eviction-parts.ts';
 import { isCollectionValueType } from '../store/collections/garbage-queue.ts';
 import { keyExpiryMsOfRecord } from '../store/expired-key-access-reporter.ts';
-import { keyRangeOfRingPositions } from '../store/ranges.ts';
 import { RecordWalk, type ScanResumePoint } from '../store/record-walk.ts';
 import type { AccessSketch } from './access-sketch.ts';
 import { type Budget, isVolatile } from './budget.ts';

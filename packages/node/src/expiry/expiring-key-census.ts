@@ -9,7 +9,7 @@ import { runInBackground } from '@torc/storage/background-errors';
 import { splitBucket } from '@torc/storage/read/split-bucket';
 import type { NodeParts } from '../node-parts.ts';
 import { keyExpiryMsOfRecord } from '../store/expired-key-access-reporter.ts';
-import { keyRangeOfBucket } from '../store/ranges.ts';
+import { keyRangeOfBucket } from '@torc/storage/key';
 import { RecordWalk } from '../store/record-walk.ts';
 
 /** The size of a sample, including tombstones. Published in `docs/reference/limits.md`. */

@@ -12,11 +12,10 @@
  * the terms, because another leader may have written in between.
  */
 import type { Engine } from '@torc/storage/engine';
-import { collectionPageBucketOf, type EngineKey, type KeyRange } from '@torc/storage/key';
+import { collectionPageBucketOf, type EngineKey, type KeyRange, keyRangeOfBucket } from '@torc/storage/key';
 import type { Bucket } from '../bucket.ts';
 import { persistExpiryClock } from '../time/expiry-clock.ts';
 import type { ExpiredValueTombstoneWriter } from './expired-value-tombstone-writer.ts';
-import { keyRangeOfBucket } from './ranges.ts';
 
 /** An immutable division of the databases into partitions. See `replication/partitions.ts`. */
 export interface PartitionLayout {

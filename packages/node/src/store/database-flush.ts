@@ -8,12 +8,11 @@
  */
 import { siblingCount, winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { slotGroupsOfPart } from '@torc/storage/flush-marks/mark';
-import { EngineKey } from '@torc/storage/key';
+import { EngineKey, keyRangeOfBucket } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '../node-parts.ts';
 import { sleep } from '../time/sleep.ts';
 import type { KeyLock } from './key-lock.ts';
-import { keyRangeOfBucket } from './ranges.ts';
 import { RecordWalk } from './record-walk.ts';
 import { KeyConflict } from './slot-locks.ts';
 import { ValueVersionToWrite, KeyReadResultView } from './views.ts';

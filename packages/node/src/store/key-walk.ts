@@ -8,8 +8,7 @@
 import { isSoleTombstone, winningSiblingType } from '@torc/base/record/encoded-record';
 import { type ValueType, visibleTypeOf } from '@torc/base/record/value-type';
 import type { Engine } from '@torc/storage/engine';
-import type { EngineKey } from '@torc/storage/key';
-import { keyRangeOfRingPositions } from './ranges.ts';
+import { type EngineKey, keyRangeOfRingPositions } from '@torc/storage/key';
 import { RecordWalk, type ScanResumePoint } from './record-walk.ts';
 
 /** A page also ends after this many deleted or expired keys, which cost little to skip. */

@@ -1,24 +1,7 @@
-/** Ranges of engine keys, for scans and range deletes. */
+/** Compares and combines ranges of engine keys. */
 import { compareBytes } from '@torc/base/bytes';
 import type { Cursor } from '@torc/storage/cursor';
-import { KEY_PREFIX_BYTES, type KeyRange, writeKeyPrefix } from '@torc/storage/key';
-
-const LAST_POSITION = 0xffffffff;
-
-export function keyRangeOfBucket(bucket: number): KeyRange {
-  const from = Uint8Array.of(bucket >>> 8, bucket);
-  return bucket === 0xffff ? { from } : { from, to: Uint8Array.of((bucket + 1) >>> 8, bucket + 1) };
-}
-
-/** The range of a database's keys whose ring positions are between `first` and `last`, inclusive. */
-export function keyRangeOfRingPositions(bucket: number, first: number, last: number): KeyRange {
-  const from = new Uint8Array(KEY_PREFIX_BYTES);
-  writeKeyPrefix(from, 0, bucket, first);
-  if (last >= LAST_POSITION) return { ...keyRangeOfBucket(bucket), from };
-  const to = new Uint8Array(KEY_PREFIX_BYTES);
-  writeKeyPrefix(to, 0, bucket, last + 1);
-  return { from, to };
-}
+import { type KeyRange } from '@torc/storage/key';
 
 /** The smallest range that covers all of `ranges`, which must be in ascending order. */
 export function enclosingKeyRangeOf(ranges: readonly KeyRange[]): KeyRange {

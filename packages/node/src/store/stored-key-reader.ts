@@ -13,8 +13,7 @@ import {
   CURSOR_NEEDS_DISK_READ,
 } from '@torc/storage/cursor';
 import type { Engine } from '@torc/storage/engine';
-import { EngineKey } from '@torc/storage/key';
-import { keyRangeOfBucket } from './ranges.ts';
+import { EngineKey, keyRangeOfBucket } from '@torc/storage/key';
 
 /** A batch ends after this many bytes of records. */
 const MAX_BATCH_BYTES: number = 256 * 1024;

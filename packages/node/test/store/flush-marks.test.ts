@@ -6,11 +6,10 @@ import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { SLOT_GROUP_COUNT } from '@torc/base/position';
 import { flushMarkKeyAt, withoutFlushedVersions } from '@torc/storage/flush-marks/mark';
-import { EngineKey, flushMarkBucketOf } from '@torc/storage/key';
+import { EngineKey, flushMarkBucketOf, keyRangeOfBucket } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { tableName } from '@torc/storage/sstable/names';
 import { asBytes, NodeWorld, TEST_NODE_OPTIONS } from '@torc/testkit/node-world';
-import { keyRangeOfBucket } from '../../src/store/ranges.ts';
 import { RecordWalk } from '../../src/store/record-walk.ts';
 
 const OPTIONS = { ...TEST_NODE_OPTIONS, limits: { ...TEST_NODE_OPTIONS.limits, flushKeys: 0 } };

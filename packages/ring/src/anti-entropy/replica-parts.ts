@@ -1,8 +1,7 @@
 /** The dependencies that the leader and the follower both need to compare their replicas by Merkle tree. */
 import type { Leadership } from '@torc/cluster/leadership';
 import { hashRangesOfLeaves } from '@torc/cluster/merkle/tree';
-import type { KeyRange } from '@torc/storage/key';
-import { keyRangeOfRingPositions } from '@torc/node/store/ranges';
+import { type KeyRange, keyRangeOfRingPositions } from '@torc/storage/key';
 
 /** The part of `replication/partitions.ts` that comparisons use. */
 export interface PartitionsToCompare {

@@ -37,8 +37,8 @@ import {
   collectionPageBucketOf,
   flushMarkBucketOf,
   transactionBucketOf,
+  keyRangeOfRingPositions,
 } from '@torc/storage/key';
-import { keyRangeOfRingPositions } from '@torc/node/store/ranges';
 
 /**
  * Identifies a partition on disk. Unlike the partition's number, this does not change when placement classes (groups of

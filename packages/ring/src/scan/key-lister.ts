@@ -1,40 +1,22 @@
 /**
  * Lists the live keys of given hash ranges from a local snapshot. This serves one page of a ring-wide scan, which any
  * node may be coordinating.
- *
- * A leader confirms its leadership before it replies: a majority must acknowledge a replication message that was sent
- * after the snapshot was taken, in the same Raft term. The page then has every committed key, and no write that a later
- * leader could roll back.
  */
-import { DamageError, DiskError } from '@torc/base/errors';
 import { isSoleTombstone, winningSiblingIsTombstone, winningSiblingType } from '@torc/base/record/encoded-record';
 import { visibleTypeOf } from '@torc/base/record/value-type';
-import { hashRangeIdOf } from '@torc/cluster/ring/doubling';
-import type { Engine } from '@torc/storage/engine';
-import { EngineKey } from '@torc/storage/key';
-import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import type { BackgroundWriter } from '@torc/node/store/background-writer';
-import type { KeyLocks } from '@torc/node/store/key-locks';
-import { keyRangeOfRingPositions } from '@torc/node/store/ranges';
 import { RecordWalk } from '@torc/node/store/record-walk';
-import type { ReplicationHost } from '../replication/replication-host.ts';
-import { RoutedRequestWithCallback } from '../request.ts';
-import type { Router } from '../routing/router.ts';
-import type { PickNodeDependencies } from '../shared-parts.ts';
+import { keyRangeOfRingPositions } from '@torc/storage/key';
+import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { refusalReply, type ReplyBody, type RequestBody } from '../peers/peer-request.ts';
-import {
-  END_CURSOR,
-  firstCursorAtRingPosition,
-  lastRingPositionInPartition,
-  CURSORS_PER_RING_POSITION,
-  type Cursors,
-} from './cursor.ts';
+import { type Cursors, CURSORS_PER_RING_POSITION, END_CURSOR, firstCursorAtRingPosition } from './cursor.ts';
 import { KeyPage } from './key-page.ts';
+import { deleteExpiredKey, NOT_HERE, SourceCheck, type SourceDeps } from './source-check.ts';
+import type { TagKeys, TagReadAhead } from './tag-read-ahead.ts';
 
 export const KEY_SCAN_PAGE_BYTES: number = 1024 * 1024;
 /**
- * If all keys of a scan page share one Redis hash tag, the page may have this many keys even if fewer were requested.
- * Building each such page requires reading all keys with that tag, so many small pages would be slow.
+ * A page may have this many keys even if fewer were requested, rather than end inside a hash tag. The next page would
+ * have to read that tag again.
  */
 const TAG_KEYS = 1024;
 /** Maximum records examined per page, live or not. */
@@ -43,103 +25,89 @@ const PAGE_RECORDS = 16_384;
 /** Records between yields to the event loop. */
 const PAUSE_EVERY = 512;
 
-const NOT_HERE = refusalReply('not-replica', 'this node cannot serve the partition at the moment');
+const EXPIRED = refusalReply('expired', 'the deadline has passed');
+const TOO_LARGE = refusalReply(
+  'too-busy',
+  'the scan page would be too large: too many keys hash to the same scan cursor',
+);
 
 export type ListKeysRequest = Extract<RequestBody, { kind: 'list-keys' | 'list-typed-keys' }>;
 
-/** The members of `TorcNode` that are needed to list its keys. */
-interface ScannedNode {
-  readonly engine: Engine;
-  readonly backgroundWriter: BackgroundWriter;
-  readonly keyLocks: Pick<KeyLocks, 'barrierOf'>;
-  isLive(walk: RecordWalk): boolean;
-  wallMs(): number;
-  whileOpen<T>(work: Promise<T>): Promise<T>;
-}
-
-export interface KeyScanDeps extends PickNodeDependencies<'clock' | 'ring'> {
-  readonly node: ScannedNode;
-  readonly leaders: ReplicationHost;
-  readonly router: Router;
+export interface KeyScanDeps extends SourceDeps {
   readonly cursors: Cursors;
+  readonly tags: TagReadAhead;
 }
 
 export async function listKeys(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
-  const { leaders, node, ring, router } = deps;
+  const { node, tags } = deps;
   for (let flush; (flush = node.keyLocks.barrierOf(ask.bucket)) !== undefined; ) await flush.waited;
-  const partitions = partitionsOf(deps, ask);
-  const isHere = (partition: number): boolean =>
-    ask.fromAnyReplica ? leaders.hasCompleteReplica(partition) : router.routes.to(partition) === ring.actor;
-  if (partitions.length === 0 || !partitions.every(isHere)) return NOT_HERE;
-  const terms = (): string => JSON.stringify(partitions.map((partition) => leaders.leadership?.termOf(partition)));
-  const before = terms();
-  try {
-    const answer = await node.whileOpen(walkPage(deps, ask, deadlineMs));
-    if (ask.fromAnyReplica || answer.kind !== 'listed-keys') return answer;
-    const last =
-      leaders.partitions.at(ask.bucket, Math.floor(((answer.next || END_CURSOR) - 1) / CURSORS_PER_RING_POSITION)) ??
-      Infinity;
-    const walked = partitions.filter((partition) => partition <= last);
-    const confirmed = await Promise.all(
-      walked.map((partition) => confirmPartitionHasLeader(deps, partition, deadlineMs)),
-    );
-    return confirmed.every(Boolean) && terms() === before ? answer : NOT_HERE;
-  } catch (error) {
-    if (error instanceof DamageError) return refusalReply('damaged', error.message);
-    if (error instanceof DiskError) return refusalReply('stopped', error.message);
-    throw error;
-  }
-}
-
-/**
- * Checks that the partition has a working leader, by sending it a read of no keys at consistency level `strict`. Like
- * any other command, the read locates the leader, and triggers an election if the leader does not respond.
- */
-export function confirmPartitionHasLeader(
-  { leaders, router }: Pick<KeyScanDeps, 'leaders' | 'router'>,
-  partition: number,
-  deadlineMs: number,
-): Promise<boolean> {
-  const read = {
-    rangeId: hashRangeIdOf(partition, leaders.partitions.bits),
-    body: new Uint8Array(0),
-    writes: false,
-    level: 'strict',
-  } as const;
-  return new Promise((resolve) =>
-    router.run(new RoutedRequestWithCallback(read, deadlineMs, ({ outcome }) => resolve(outcome === 'answered'))),
+  const check = new SourceCheck(deps, ask);
+  if (!check.begin()) return NOT_HERE;
+  const answer = await node.whileOpen(
+    ask.place === 0 ? walkPage(deps, ask, deadlineMs) : continueTag(deps, ask, deadlineMs),
   );
+  if (answer.kind !== 'listed-keys') return answer;
+  const last = Math.floor(((answer.next || END_CURSOR) - 1) / CURSORS_PER_RING_POSITION);
+  if (ask.place === 0) tags.drop(ask.bucket, ask.ranges[0]?.from ?? 0, last);
+  return (await check.confirm(deadlineMs, last)) ? answer : NOT_HERE;
 }
 
-export async function confirmPartitionsHaveLeaders(
-  deps: KeyScanDeps,
-  ask: ListKeysRequest,
-  deadlineMs: number,
-): Promise<boolean> {
-  const confirmed = partitionsOf(deps, ask).map((partition) => confirmPartitionHasLeader(deps, partition, deadlineMs));
-  return (await Promise.all(confirmed)).every(Boolean);
-}
-
-function partitionsOf({ leaders }: KeyScanDeps, { bucket, ranges }: ListKeysRequest): number[] {
-  const partitions: number[] = [];
-  const bits = leaders.partitions.bitsOfDatabase(bucket);
-  for (const { from, to } of ranges) {
-    for (let at = from; at <= to; at = lastRingPositionInPartition(at, bits) + 1) {
-      const partition = leaders.partitions.at(bucket, at);
-      if (partition !== undefined) partitions.push(partition);
-    }
+/** Returns a page that begins inside a hash tag, and ends with that tag at the latest. */
+async function continueTag(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
+  const { clock, leaders, tags } = deps;
+  const { bucket, limit } = ask;
+  const position = ask.ranges[0]?.from ?? 0;
+  const first = firstCursorAtRingPosition(position);
+  const partition = leaders.partitions.at(bucket, position) ?? 0;
+  const type = ask.kind === 'list-keys' ? undefined : ask.type;
+  const variant = JSON.stringify([partition, leaders.leadership?.termOf(partition), ask.fromAnyReplica, type]);
+  const tag = { bucket, position, variant };
+  const list = tags.find(tag, ask.place) ?? tags.create(tag, ask.place, clock.monotonicMs());
+  const isNew = !list.isComplete;
+  if (isNew && !(await readTag(deps, ask, list, deadlineMs))) return EXPIRED;
+  const page = new KeyPage(Math.max(limit, TAG_KEYS), KEY_SCAN_PAGE_BYTES);
+  let { place } = ask;
+  while (place < list.endPlace && page.next === END_CURSOR && page.length < Math.max(limit, TAG_KEYS)) {
+    place = list.visitGroup(place, (keyPlace, key) => {
+      if (first + keyPlace < page.next) page.add(first + keyPlace, key);
+    });
   }
-  return partitions;
+  const keys = page.finish();
+  if (keys.length > PEER_LIMITS.pageEntries) return TOO_LARGE;
+  const next = Math.min(first + place, page.next);
+  if (isNew && next === first + list.endPlace) tags.remove(list);
+  list.usedMs = clock.monotonicMs();
+  return { kind: 'listed-keys', keys, next: next % END_CURSOR };
 }
 
-/** The confirmation of the page commits the deletion, so an omitted key cannot return under a slower clock. */
-function deleteIfExpired({ leaders, node }: KeyScanDeps, walk: RecordWalk): void {
-  if (winningSiblingIsTombstone(walk.recordBytes, walk.recordStart)) return;
-  const { bucket, bytes, start, end, position } = walk.key;
-  const key = new EngineKey().pointAt(bucket, bytes.slice(start, end), 0, end - start);
-  const partition = leaders.partitions.at(bucket, position);
-  if (partition !== undefined)
-    node.engine.withLoaded(() => node.backgroundWriter.expire(partition, key, node.wallMs()));
+/** Resolves to false if the deadline has passed. */
+async function readTag(deps: KeyScanDeps, ask: ListKeysRequest, list: TagKeys, deadlineMs: number): Promise<boolean> {
+  const { clock, cursors, node } = deps;
+  const { bucket, position } = list.tag;
+  const snapshot = node.engine.snapshots.take();
+  try {
+    const range = keyRangeOfRingPositions(bucket, position, position);
+    const walk = new RecordWalk(node.engine, snapshot, range, node.engine.parts.blocks.keysOnly);
+    let records = 0;
+    for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
+      const place = mayBeListed(ask, walk) ? cursors.of(walk.key) % CURSORS_PER_RING_POSITION : -1;
+      if (place >= list.firstPlace && place < list.endPlace && isLive(deps, ask, walk)) list.add(place, walk.key);
+      if ((records += 1) % PAUSE_EVERY !== 0) continue;
+      await node.engine.pause();
+      if (clock.monotonicMs() >= deadlineMs) return false;
+    }
+    list.isComplete = true;
+    return true;
+  } finally {
+    snapshot.close();
+  }
+}
+
+function isLive(deps: KeyScanDeps, { fromAnyReplica }: ListKeysRequest, walk: RecordWalk): boolean {
+  if (deps.node.isLive(walk)) return true;
+  if (!fromAnyReplica && !winningSiblingIsTombstone(walk.recordBytes, walk.recordStart))
+    deleteExpiredKey(deps, walk.key);
+  return false;
 }
 
 function mayBeListed(ask: ListKeysRequest, { recordBytes, recordStart }: RecordWalk): boolean {
@@ -149,8 +117,7 @@ function mayBeListed(ask: ListKeysRequest, { recordBytes, recordStart }: RecordW
 
 async function walkPage(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
   const { clock, cursors, node } = deps;
-  const { bucket, limit, place, ranges } = ask;
-  const first = firstCursorAtRingPosition(ranges[0]?.from ?? 0) + place;
+  const { bucket, limit, ranges } = ask;
   const page = new KeyPage(Math.max(limit, TAG_KEYS), KEY_SCAN_PAGE_BYTES);
   const listed = (next: number): ReplyBody => {
     const keys = page.finish();
@@ -177,19 +144,12 @@ async function walkPage(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: num
           return listed(firstCursorAtRingPosition(walk.key.position));
         position = walk.key.position;
         const cursor = mayBeListed(ask, walk) ? cursors.of(walk.key) : -1;
-        if (cursor >= first && cursor < page.next) {
-          if (node.isLive(walk)) page.add(cursor, walk.place().key);
-          else if (!ask.fromAnyReplica) deleteIfExpired(deps, walk);
-        }
+        if (cursor >= 0 && cursor < page.next && isLive(deps, ask, walk)) page.add(cursor, walk.place().key);
         records += 1;
         if (records % PAUSE_EVERY !== 0) continue;
-        if (page.length > 2 * PEER_LIMITS.pageEntries)
-          return refusalReply(
-            'too-busy',
-            'the scan page would be too large: too many keys hash to the same scan cursor',
-          );
+        if (page.length > 2 * PEER_LIMITS.pageEntries) return TOO_LARGE;
         await node.engine.pause();
-        if (clock.monotonicMs() >= deadlineMs) return refusalReply('expired', 'the deadline has passed');
+        if (clock.monotonicMs() >= deadlineMs) return EXPIRED;
       }
     }
     return listed(END_CURSOR);

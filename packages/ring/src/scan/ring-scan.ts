@@ -9,32 +9,22 @@
  */
 import type { Level } from '@torc/base/consistency-level';
 import type { ValueType } from '@torc/base/record/value-type';
-import { isQuorumMet } from '@torc/cluster/quorum/requirements';
-import type { PlacedReplica } from '@torc/cluster/topology/topology';
+import { sleep } from '@torc/node/time/sleep';
 import { EngineKey } from '@torc/storage/key';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
-import type { RingPositionRange } from '@torc/wire/peer/messages';
-import { sleep } from '@torc/node/time/sleep';
-import { sortedByDistance } from '../hints/replica-selector.ts';
-import { unknownBucketRejection, rejectedOutcome, type RejectedOutcome } from '../outcome.ts';
-import type { ReplyBody, NoReplyReason } from '../peers/peer-request.ts';
-import type { Peers } from '../peers/peers.ts';
-import { canElectLeader, reachableReplicas } from '../peers/reachable.ts';
+import { rejectedOutcome, type RejectedOutcome } from '../outcome.ts';
 import {
+  Cursors,
+  CURSORS_PER_RING_POSITION,
   END_CURSOR,
   firstCursorAtRingPosition,
-  lastRingPositionInPartition,
-  CURSORS_PER_RING_POSITION,
   isLocalCursor,
   LAST_POSITION,
 } from './cursor.ts';
-import {
-  confirmPartitionsHaveLeaders,
-  listKeys,
-  KEY_SCAN_PAGE_BYTES,
-  type ListKeysRequest,
-  type KeyScanDeps,
-} from './key-lister.ts';
+import { KEY_SCAN_PAGE_BYTES, type KeyScanDeps, listKeys } from './key-lister.ts';
+import { type PageDeps, type PageSources, type PositionsToRead, RETRY_MS, type Share } from './page-sources.ts';
+import { refusalOfFailedRead } from './source-check.ts';
+import { TagReadAhead } from './tag-read-ahead.ts';
 
 /**
  * The number of partitions queried in each successive round of a scan call. The first round is small because one
@@ -44,31 +34,17 @@ import {
 const ROUND_PARTITIONS = [1, 16, 256, 1024, 1024, 1024, 1024];
 const MIN_KEYS = 32;
 
-/** Interval at which a pending request checks that its node is still up. */
-const WATCH_MS = 250;
-const RETRY_MS = 10;
-
-/** Placeholder node id for when no known node can serve the request. */
-const NO_NODE = 0;
-
-export interface ScanPageRequest {
-  readonly bucket: number;
+export interface ScanPageRequest extends Omit<PositionsToRead, 'from'> {
   /** The cursor returned with the previous page, or 0 to start a scan. */
   readonly cursor: number;
-  /** The ring position with which the scan ends. Default: the last. */
-  readonly to?: number | undefined;
   /** The approximate number of keys to return. */
   readonly count: number;
-  readonly level: Level;
   /** The write level of a flush. The scan fails if it can never be met. */
   readonly writeLevel?: Level | undefined;
-  /** Filters keys by ring position. It must return the same result for all positions of a partition. */
-  readonly isWanted?: ((position: number) => boolean) | undefined;
   /** Filters keys by the type of their value. */
   readonly type?: ValueType | undefined;
   /** Whether the scan fails rather than repeat keys. */
   readonly isExact?: boolean | undefined;
-  readonly deadlineMs: number;
 }
 
 export interface ScannedKeys {
@@ -77,11 +53,6 @@ export interface ScannedKeys {
   readonly cursor: number;
   /** The page's keys, ordered by ring position. The list may be empty even if the scan is not complete. */
   readonly keys: readonly Uint8Array[];
-}
-
-interface Source {
-  readonly actor: number;
-  readonly fromAnyReplica: boolean;
 }
 
 interface Page {
@@ -98,29 +69,29 @@ interface Page {
 }
 
 export class RingScan {
-  readonly #deps: KeyScanDeps & { readonly peers: Peers };
+  readonly #deps: KeyScanDeps & PageDeps;
+  readonly #sources: PageSources;
 
-  constructor(deps: KeyScanDeps & { readonly peers: Peers }) {
-    this.#deps = deps;
-    deps.peers.handlers.onRequest('list-keys', (_from, request, deadlineMs) => listKeys(deps, request, deadlineMs));
-    deps.peers.handlers.onRequest('list-typed-keys', (_from, request, deadlineMs) =>
-      listKeys(deps, request, deadlineMs),
-    );
+  constructor(deps: PageDeps, sources: PageSources) {
+    const tags = new TagReadAhead();
+    this.#deps = { ...deps, tags, cursors: new Cursors(deps.ring.topology.clusterId) };
+    this.#sources = sources;
+    for (const kind of ['list-keys', 'list-typed-keys'] as const)
+      sources.serve(kind, (ask, deadlineMs) => listKeys(this.#deps, ask, deadlineMs).catch(refusalOfFailedRead));
+    deps.peers.handlers.onRound(() => tags.dropIdle(deps.clock.monotonicMs()));
   }
 
   async page(operation: ScanPageRequest): Promise<ScannedKeys | RejectedOutcome> {
     let { cursor } = operation;
     if (!Number.isSafeInteger(cursor) || cursor < 0) return rejectedOutcome('bad-cursor', 'invalid scan cursor');
-    const { leaders, peers, router } = this.#deps;
+    const { peers } = this.#deps;
     const position = Math.floor(cursor / CURSORS_PER_RING_POSITION);
     // Release 0.5 ends its pages anywhere.
     if (isLocalCursor(cursor) && peers.protocols.allHave(6)) {
       if (operation.isExact === true) return rejectedOutcome('bad-cursor', 'the scan cursor has expired: start again');
       return this.page({ ...operation, cursor: firstCursorAtRingPosition(position) });
     }
-    const partition = leaders.partitions.at(operation.bucket, position);
-    if (partition === undefined) return unknownBucketRejection(operation.bucket);
-    const impossible = router.routes.impossible(partition, operation.writeLevel ?? operation.level);
+    const impossible = this.#sources.impossibility(operation.bucket, position, operation.writeLevel ?? operation.level);
     if (impossible !== undefined) return impossible;
     const count = Math.min(Math.max(Math.floor(operation.count), 1), PEER_LIMITS.pageEntries);
     const keys: Uint8Array[] = [];
@@ -162,30 +133,13 @@ export class RingScan {
   }
 
   async #round(operation: ScanPageRequest, partitions: number, attempt: number): Promise<Page> {
-    const { bucket, count, cursor, isWanted, to: last = LAST_POSITION } = operation;
-    const { cursors, leaders } = this.#deps;
-    const shares = new Map<string, Source & { readonly ranges: RingPositionRange[] }>();
-    let from = Math.floor(cursor / CURSORS_PER_RING_POSITION);
-    for (let left = partitions; left > 0 && from <= last; left -= 1) {
-      const to = Math.min(lastRingPositionInPartition(from, leaders.partitions.bitsOfDatabase(bucket)), last);
-      if (isWanted?.(from) !== false) {
-        const source = this.#sourceOf(operation, from, attempt);
-        const name = `${source.actor} ${source.fromAnyReplica}`;
-        const share = shares.get(name) ?? { ...source, ranges: [] };
-        shares.set(name, share);
-        const adjoining = share.ranges.at(-1)?.to === from - 1 ? share.ranges.pop() : undefined;
-        share.ranges.push({ from: adjoining?.from ?? from, to });
-      }
-      from = to + 1;
-    }
-    const limit = Math.max(MIN_KEYS, Math.ceil(count / shares.size));
-    const pages = await Promise.all(
-      [...shares.values()].map(({ actor, fromAnyReplica, ranges }) => {
-        const place = Math.max(0, cursor - firstCursorAtRingPosition(ranges[0]?.from ?? 0));
-        return this.#listOfType(actor, { kind: 'list-keys', bucket, fromAnyReplica, place, limit, ranges }, operation);
-      }),
-    );
-    const end = from > last ? END_CURSOR : firstCursorAtRingPosition(from);
+    const { bucket, count, cursor, to: last = LAST_POSITION } = operation;
+    const { cursors } = this.#deps;
+    const from = Math.floor(cursor / CURSORS_PER_RING_POSITION);
+    const { shares, next: after } = this.#sources.sharesOf({ ...operation, from }, attempt, partitions);
+    const limit = Math.max(MIN_KEYS, Math.ceil(count / shares.length));
+    const pages = await Promise.all(shares.map((share) => this.#list(share, limit, operation)));
+    const end = after > last ? END_CURSOR : firstCursorAtRingPosition(after);
     const next = Math.min(end, ...pages.map((page) => page.next));
     const keys = pages
       .flatMap((page) => page.keys.map((key) => new EngineKey().pointAt(bucket, key, 0, key.length)))
@@ -199,78 +153,18 @@ export class RingScan {
     };
   }
 
-  /**
-   * Chooses the node to query for a partition's keys. This is normally the leader. If the consistency level allows any
-   * replica, it is the nearest one, which may be this node, and a different one on each retry.
-   */
-  #sourceOf({ bucket, level }: ScanPageRequest, position: number, attempt: number): Source {
-    const { leaders, ring, router } = this.#deps;
-    const partition = leaders.partitions.at(bucket, position) ?? 0;
-    const replicas = ring.locateAt(bucket, position)?.placement.replicas ?? [];
-    const fromAnyReplica = this.#allowsAnyReplica(level, partition, replicas);
-    if (!fromAnyReplica) return { actor: router.routes.to(partition) ?? NO_NODE, fromAnyReplica };
-    const others = sortedByDistance(ring, reachableReplicas(this.#deps, replicas)).filter((one) => one !== ring.actor);
-    const candidates = leaders.hasCompleteReplica(partition) ? [ring.actor, ...others] : others;
-    return { actor: candidates[attempt % candidates.length] ?? NO_NODE, fromAnyReplica };
-  }
-
-  #allowsAnyReplica(level: Level, partition: number, replicas: readonly PlacedReplica[]): boolean {
-    const { leaders, router } = this.#deps;
-    const demand = router.routes.demandOf(partition, level);
-    const leaderless = 'impossible' in demand ? undefined : demand.leaderless;
-    if (leaderless === undefined) return false;
-    const isOne = leaderless.count === 1 && !leaderless.isFallback;
-    // If this node holds undelivered writes (hints) for the partition, scan the leader instead of any replica. Hints
-    // are delivered to the leader, so a scan of another replica could miss those writes.
-    const isHinted = leaders.hints.has(partition) && router.routes.to(partition) !== undefined;
-    if (canElectLeader(this.#deps, replicas)) return isOne && !isHinted;
-    if (isOne) return true;
-    if (router.withoutMajority === 'refuse') return false;
-    return leaderless.isSloppy || isQuorumMet(leaderless, reachableReplicas(this.#deps, replicas));
-  }
-
-  #listOfType(actor: number, ask: ListKeysRequest, operation: ScanPageRequest): Promise<Page> {
-    const { type, deadlineMs } = operation;
-    return this.#list(actor, type === undefined ? ask : { ...ask, kind: 'list-typed-keys', type }, deadlineMs);
-  }
-
   /** If the node does not reply, the result is an empty page that ends where it began. */
-  async #list(actor: number, ask: ListKeysRequest, deadlineMs: number): Promise<Page> {
-    const answer = await this.#ask(actor, ask, deadlineMs);
-    const none = { keys: [], next: firstCursorAtRingPosition(ask.ranges[0]?.from ?? 0) + ask.place };
-    if (typeof answer !== 'string') {
-      if (answer.kind === 'listed-keys') return { keys: answer.keys, next: answer.next || END_CURSOR };
-      const isDamaged = answer.kind === 'refused' && answer.code === 'damaged';
-      if (isDamaged) return { ...none, failure: rejectedOutcome('damaged', answer.text) };
-    }
-    const soonMs = Math.min(deadlineMs, this.#deps.clock.monotonicMs() + WATCH_MS);
-    if (!ask.fromAnyReplica) await confirmPartitionsHaveLeaders(this.#deps, ask, soonMs);
-    return none;
-  }
-
-  /**
-   * Requests a page of keys from a node. The reply can be slow if very many keys share one Redis hash tag. This
-   * therefore waits until the scan's deadline, and gives up earlier only if a member goes down in the meantime.
-   */
-  async #ask(actor: number, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody | NoReplyReason> {
-    const { clock, peers, ring } = this.#deps;
-    const downCount = (): number =>
-      ring.topology.members.filter((member) => member.actor !== ring.actor && peers.isDown(member.actor)).length;
-    if (actor === NO_NODE || (actor !== ring.actor && peers.isDown(actor))) return 'unreachable';
-    const before = downCount();
-    const asked = this.#send(actor, ask, deadlineMs);
-    while (downCount() <= before) {
-      const answer = await Promise.race([asked, sleep(clock, WATCH_MS)]);
-      if (answer !== undefined) return answer;
-    }
-    return 'lost';
-  }
-
-  async #send(actor: number, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody | NoReplyReason> {
-    const { leaders, peers, ring } = this.#deps;
-    // Deliver this node's hinted writes first, so that the scan sees them. `confirmPartitionsHaveLeaders` achieves that
-    // by sending each leader an empty read, because a node always delivers its earlier hints before it sends a command.
-    if (!ask.fromAnyReplica && leaders.hintCount > 0) await confirmPartitionsHaveLeaders(this.#deps, ask, deadlineMs);
-    return actor === ring.actor ? listKeys(this.#deps, ask, deadlineMs) : peers.ask(actor, ask, deadlineMs);
+  async #list({ actor, ...share }: Share, limit: number, { cursor, type, deadlineMs }: ScanPageRequest): Promise<Page> {
+    const first = firstCursorAtRingPosition(share.ranges[0]?.from ?? 0);
+    const ask = { kind: 'list-keys', ...share, place: Math.max(0, cursor - first), limit } as const;
+    const typed = type === undefined ? ask : ({ ...ask, kind: 'list-typed-keys', type } as const);
+    const answer = await this.#sources.ask(actor, typed, deadlineMs);
+    if (answer?.kind === 'listed-keys') return { keys: answer.keys, next: answer.next || END_CURSOR };
+    const isDamaged = answer?.kind === 'refused' && answer.code === 'damaged';
+    return {
+      keys: [],
+      next: first + ask.place,
+      failure: isDamaged ? rejectedOutcome('damaged', answer.text) : undefined,
+    };
   }
 }

@@ -42,6 +42,7 @@ export function nodeStatusOf(
 ): NodeStatus {
   const { engine } = node.figures();
   const tls = info.certificateDays();
+  const unindexedScans = node.unindexedScans.databases;
   const [unfinishedRestore, finishedRestore] = [unfinishedRestoreOf(node.engine), finishedRestoreOf(node.engine)];
   const status = {
     statusVersion: STATUS_VERSION,
@@ -70,6 +71,8 @@ export function nodeStatusOf(
       readP99Ms: engine.readP99Ms,
       damagedRanges: engine.damagedRanges,
       isDiskFull: engine.diskFull,
+      ...(engine.keyIndexes.length > 0 && { keyIndexes: engine.keyIndexes }),
+      ...(unindexedScans.length > 0 && { unindexedScans }),
     },
     timeMs: node.wallMs(),
     clockAheadMs: node.clockAheadMs(),

@@ -30,7 +30,7 @@ import {
   pageNumberOfKey,
   PageKey,
 } from '@torc/node/store/collections/page-key';
-import { keyRangeOfRingPositions } from '@torc/node/store/ranges';
+import { keyRangeOfRingPositions } from '@torc/storage/key';
 import { RecordWalk } from '@torc/node/store/record-walk';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import type { Snapshot } from '@torc/storage/read/snapshot';

@@ -8,7 +8,7 @@ import { type BigIntStats, lstatSync, opendirSync, readdirSync, statfsSync } fro
 import { join } from 'node:path';
 import { type FileKind, fileKindOf } from '@torc/storage/inspect/files';
 import { CHECKPOINTS_DIRECTORY } from '@torc/storage/maintenance/checkpoint';
-import { summaryNumbers, tableNumbers } from '@torc/storage/sstable/names';
+import { nameFilesIn, summaryNumbers, tableNumbers } from '@torc/storage/sstable/names';
 import { fallbackOnSystemError } from '../process/error-code.ts';
 import { SAVED_CHECKPOINT_NAME_PATTERN } from './checkpoint-saver.ts';
 import { SALVAGED_NAME } from './data-directory-files.ts';
@@ -35,7 +35,7 @@ const KINDS: Partial<Record<FileKind, SpaceKind>> = {
 };
 
 export interface FileClassifier {
-  /** Returns the kind of the table with this number, and of its summary. */
+  /** Returns the kind of the table with this number, and of the files that derive from it. */
   kindOfTable(number: number): SpaceKind;
   isRedisFile(path: string): boolean;
 }
@@ -75,7 +75,7 @@ export function measureDirectory(directory: string, classifier: FileClassifier):
 }
 
 function kindOf(directory: string, name: string, classifier: FileClassifier): SpaceKind {
-  const [table] = [...tableNumbers([name]), ...summaryNumbers([name])];
+  const [table] = [...tableNumbers([name]), ...summaryNumbers([name]), ...nameFilesIn([name]).map((one) => one.table)];
   if (table !== undefined) return classifier.kindOfTable(table);
   if (SALVAGED_NAME.test(name)) return 'salvaged';
   const kind = KINDS[fileKindOf(name)] ?? 'data';

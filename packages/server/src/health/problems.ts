@@ -22,6 +22,7 @@ import { falseRingProblems, joinedTopologyWarnings, otherStoreProblem } from './
 import { pendingSettingsProblems } from './pending-settings.ts';
 import { refusedReleaseProblems, refuseEachOther } from './refused-releases.ts';
 import { restoreLossProblems, restoreWarnings, unfinishedRestoreProblems } from './restore-findings.ts';
+import { keyIndexWarnings } from './key-index-findings.ts';
 import { saveProblems, saveWarnings } from './save-findings.ts';
 import { sharedMachineWarnings } from './shared-machines.ts';
 import { slowMemberWarnings } from './slow-member-text.ts';
@@ -127,6 +128,7 @@ function nodeWarnings(node: string, status: NodeStatus): string[] {
   return [
     ...syncWarnings(node, status),
     ...diskSpaceWarnings(node, status),
+    ...keyIndexWarnings(node, status),
     ...saveWarnings(node, status),
     ...uncertainWritesWarnings(node, status),
   ];

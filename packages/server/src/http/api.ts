@@ -3,6 +3,7 @@ import type { CommandTable } from '@torc/commands/table/command-table';
 import { addCommandRoutes } from './commands/command-routes.ts';
 import type { HttpApp } from './context.ts';
 import { addKeyRoutes } from './keys/key-routes.ts';
+import { addRangeRoute } from './keys/range-route.ts';
 import { addScanRoute } from './keys/scan-route.ts';
 import { jsonResponse } from './responses.ts';
 import { registerErrorResponses } from './route.ts';
@@ -10,6 +11,7 @@ import { registerErrorResponses } from './route.ts';
 export function addApiRoutes(app: HttpApp, table: CommandTable, version: string): void {
   addKeyRoutes(app);
   addScanRoute(app);
+  addRangeRoute(app);
   addCommandRoutes(app, table);
   registerErrorResponses(app);
   app.openAPIRegistry.registerComponent('securitySchemes', 'basic', { type: 'http', scheme: 'basic' });

@@ -26,6 +26,7 @@ const KINDS: Readonly<Record<JobKind, true>> = {
   receive: true,
   filter: true,
   summary: true,
+  names: true,
 };
 
 export class BackgroundJobMonitor {

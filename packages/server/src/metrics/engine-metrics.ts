@@ -116,6 +116,17 @@ export const ENGINE_METRICS: readonly Metric[] = defineMetrics({
     help: 'The value that torc_table_summaries_bytes has if it covers all tables. If it stays higher than that metric, raise --memory.',
     read: ({ engine }) => engine.neededSummaryBytes,
   },
+  torc_key_index_bytes: {
+    help: 'Disk space of the key index of each database that has one.',
+    labels: ['db'],
+    read: ({ engine }) => engine.keyIndexes.map(({ db, sizeBytes }): Sample => [{ db: String(db) }, sizeBytes]),
+  },
+  torc_key_index_built_ratio: {
+    help: 'The part of each key index that has been built, with its state: complete, building, disk-full or damaged.',
+    labels: ['db', 'state'],
+    read: ({ engine }) =>
+      engine.keyIndexes.map(({ db, state, progress }): Sample => [{ db: String(db), state }, progress]),
+  },
   torc_tables: {
     help: 'Tables in each sorted run. Run 1 is the newest; the highest number is the oldest and holds most data.',
     labels: ['run'],

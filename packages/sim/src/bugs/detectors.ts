@@ -40,6 +40,7 @@ import { runHintedWriteOverListWorkload } from '../workloads/hinted-overwrite.ts
 import { runMemberRemovalWorkload } from '../workloads/member-removal.ts';
 import { runPatchReplicationWorkload } from '../workloads/patch-replication.ts';
 import { runPipelineOrderWorkload } from '../workloads/pipeline-ordering.ts';
+import { type RangeScenarioName, runRangeScenario } from '../workloads/range-scenarios.ts';
 import { runPubSubWorkload } from '../workloads/pubsub.ts';
 import { runPurgedWatchedKeyScenario } from '../workloads/purged-watched-key.ts';
 import { runRenameWhileSharding } from '../workloads/rename-while-sharding.ts';
@@ -64,7 +65,7 @@ import { runBusyLeaderScenario, runStarvedLeaderScenario } from '../workloads/sl
 import { runStaleWatchedReadScenario } from '../workloads/stale-watched-read.ts';
 import { runTransactionScenario, type TransactionScenarioName } from '../workloads/transaction-scenarios.ts';
 import type { BugDetector } from './bug-detector.ts';
-import { cuts, engineRun, flips, flushCrashRun, flushingRun, nodeRun } from './storage-detectors.ts';
+import { cuts, engineRun, flips, flushCrashRun, flushingRun, keyIndexRun, nodeRun } from './storage-detectors.ts';
 import { engineLeaderRun, leaderRun, leaderRunOf, oldRun, staleOnly } from './replication-detectors.ts';
 
 function wiping(scenario: EmptyDiskScenario): BugDetector {
@@ -292,6 +293,10 @@ function restoring(name: RestoreScenarioName): BugDetector {
 
 function flushing(name: FlushScenarioName): BugDetector {
   return { name, cost: 20, run: (seed, planted) => runFlushScenario(name, seed, planted) };
+}
+
+function listing(name: RangeScenarioName): BugDetector {
+  return { name, cost: 20, run: (seed, planted) => runRangeScenario(name, seed, planted) };
 }
 
 function lateHints(name: LateHintScenarioName): BugDetector {
@@ -525,4 +530,9 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'watch-forgets-purged-tombstone': { name: 'WATCH outlasts a purge', cost: 10, run: runPurgedWatchedKeyScenario },
   'watched-read-from-replica': watchingRun,
   'exec-trusts-leaderless-read': watchingRun,
+  'range-ignores-holes': keyIndexRun,
+  'names-omit-tombstones': keyIndexRun,
+  'range-passes-slowest-source': listing('one source has more than its share'),
+  'range-lists-foreign-keys': listing('one source has more than its share'),
+  'range-checks-before-waiting': listing('a source is deposed while it waits for its index'),
 };

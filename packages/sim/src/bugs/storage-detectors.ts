@@ -50,6 +50,14 @@ export const engineRun: BugDetector = {
   },
 };
 
+export const keyIndexRun: BugDetector = {
+  name: 'engine run: the key index lists the model',
+  cost: 1,
+  async run(seed, planted) {
+    return (await new StorageEngineRun({ seed, steps: 400, flips: false, listsNames: true, planted }).run()).violations;
+  },
+};
+
 /** Corrupts each byte of a small data directory in turn. */
 export const flips: BugDetector = {
   name: 'bit flips: the right value or an error',

@@ -32,6 +32,7 @@ import { checkWriteDurability, type WriteDurabilityCheckInput } from './write-du
 import { generatePlan, type GeneratePlanOptions } from './plan-generator.ts';
 import { topologyOfPlan } from './plan-topology.ts';
 import type { ClientPlan, ClusterPlan } from './plan.ts';
+import { RangeWorkload } from './range-workload.ts';
 import { checkScan, type ScanResult } from './scans.ts';
 import type { SimMember } from './sim-member.ts';
 import {
@@ -97,6 +98,7 @@ export class ClusterRun {
   readonly #transactions: TransactionWorkload | undefined;
   readonly #flushes: FlushWorkload | undefined;
   readonly #watches: WatchWorkload | undefined;
+  readonly #ranges: RangeWorkload | undefined;
   readonly #overloads: OverloadEpisodes | undefined;
   readonly #violations: string[] = [];
   readonly #scans: ScanResult[] = [];
@@ -150,6 +152,7 @@ export class ClusterRun {
       transactions && new TransactionWorkload(plan, transactions, this.#world, random.fork('transactions'));
     this.#flushes = flushes && new FlushWorkload(plan, flushes, this.#world, random.fork('flushes'));
     this.#watches = watches && new WatchWorkload(this.#world, random.fork('watches'));
+    this.#ranges = plan.workload.ranges && new RangeWorkload(this.#world, this.log, random.fork('ranges'));
     this.#tracking =
       tracking &&
       new TrackingWorkload(this.#world, tracking.clients, random.fork('tracking'), (what) =>
@@ -239,6 +242,7 @@ export class ClusterRun {
       running.push(this.#tracking.run(plan.workload.tracking?.operations ?? 0, plan.workload.pace));
     }
     if (this.#watches !== undefined) running.push(this.#watches.run(plan.workload));
+    if (this.#ranges !== undefined) running.push(this.#ranges.run(plan.workload));
     await world.settle(Promise.all(running));
     await world.settle(layouts.end());
   }
@@ -264,6 +268,7 @@ export class ClusterRun {
     await world.settle(Promise.all(keys.map((key) => this.#readLast(key))));
     this.#violations.push(...((await this.#transactions?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#watches?.checkFinalState()) ?? []));
+    this.#violations.push(...((await this.#ranges?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#flushes?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#collections?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#eviction?.checkFinalState()) ?? []));
@@ -332,7 +337,9 @@ export class ClusterRun {
   async #check(): Promise<void> {
     for (const sample of this.#samples) this.#violations.push(...(await checkWriteDurability(sample)));
     this.#violations.push(...(this.#collections?.checkHistories() ?? []), ...(this.#eviction?.checkHistories() ?? []));
-    for (const scan of this.#scans) this.#violations.push(...checkScan(scan, this.log.calls));
+    const listings = this.#ranges?.listings ?? [];
+    for (const scan of [...this.#scans, ...listings]) this.#violations.push(...checkScan(scan, this.log.calls));
+    if (listings.length > 0) this.#probe.counts.set('judged: listings in order', listings.length);
     this.#probe.counts.set('judged: disks', this.#samples.length).set('judged: scans', this.#scans.length);
     const diverged = this.#probe.counts.get('trees: differs') ?? 0;
     if (diverged > 0)

@@ -65,6 +65,8 @@ export interface GeneratePlanOptions {
   readonly hasFlushes?: boolean;
   /** Whether further clients read at every level between WATCH and EXEC. Default: false. */
   readonly hasWatches?: boolean;
+  /** Whether further clients list keys in name order. Default: false. */
+  readonly hasRanges?: boolean;
   /** Whether the layout of database 0 keeps changing. Default: false. */
   readonly changesLayout?: boolean;
   /** Whether the replication factor keeps changing. Default: false. */
@@ -131,6 +133,11 @@ export function shouldSeedWatch(seed: number): boolean {
   return seed % 7 === 5;
 }
 
+/** Whether the simulator's tools add listings in name order to this seed even without `--ranges`. */
+export function shouldSeedListRanges(seed: number): boolean {
+  return seed % 5 === 1;
+}
+
 /** Whether the simulator's tools change the replication factor in this seed even without `--replicas`. */
 export function shouldSeedChangeReplicas(seed: number): boolean {
   return seed % 5 === 3;
@@ -163,6 +170,7 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
     ...(options.hasTracking === true && { tracking: { clients: TRACKING_CLIENTS, operations: each } }),
     ...(options.hasTransactions === true && { transactions: generateTransactions(random.fork('transactions'), each) }),
     ...(options.hasWatches === true && { watches: { operations: Math.ceil(each / 4) } }),
+    ...(options.hasRanges === true && { ranges: { operations: each } }),
     ...(options.hasFlushes === true && {
       flushes: { operations: each, count: FLUSHES, isUnsharded: random.fork('flushes').chance(0.5) },
     }),

@@ -87,6 +87,8 @@ export interface WorkloadPlan {
   readonly flushes?: FlushWorkloadPlan | undefined;
   /** Further clients, which read at every level between WATCH and EXEC. */
   readonly watches?: WatchWorkloadPlan | undefined;
+  /** Further clients, which list keys in name order, and the number of operations of each. */
+  readonly ranges?: { readonly operations: number } | undefined;
 }
 
 export interface WatchWorkloadPlan {

@@ -24,6 +24,10 @@ const MAX_FAILURES = 3;
 /** The writes of these keys are not in the call log, because their workloads have checkers of their own. */
 const UNLOGGED_PREFIXES = [CACHED_KEY_PREFIX, APPENDED_KEY_PREFIX, WATCHED_KEY_PREFIX, LOAD_KEY_PREFIX];
 
+export function isLoggedKey(key: string): boolean {
+  return !isCollectionKey(key) && !UNLOGGED_PREFIXES.some((one) => key.startsWith(one));
+}
+
 /**
  * Scans a whole database with SCAN, one page of keys at a time. Returns undefined if the scan was abandoned because too
  * many SCAN commands failed.
@@ -43,8 +47,7 @@ export async function scanDatabase(
     const [page] = (await connection?.send({ db: LWW_DB, level: 'strict' }, [step])) ?? [];
     connection?.close();
     if (page?.outcome === 'applied') {
-      for (const key of page.values.slice(1))
-        if (!isCollectionKey(key) && !UNLOGGED_PREFIXES.some((one) => key.startsWith(one))) keys.add(key);
+      for (const key of page.values.slice(1)) if (isLoggedKey(key)) keys.add(key);
       cursor = page.values[0] as string;
       if (cursor === '0') return { keys, invoked, replied: log.now() };
     } else failures += 1;
@@ -62,6 +65,8 @@ function parsePage(reply: Reply): RequestResult | undefined {
 
 export interface ScanResult extends CallInterval {
   readonly keys: ReadonlySet<string>;
+  /** Selects the keys that were asked for. Default: all. */
+  readonly covers?: (key: string) => boolean;
 }
 
 /**
@@ -76,7 +81,8 @@ export function checkScan(scan: ScanResult, calls: readonly CompletedCall[]): re
       call.answer.outcome !== 'rejected' &&
       !completedBeforeOtherCallStarted(scan, call),
   );
-  return [...new Set([...scan.keys, ...writes.map(({ key }) => key)])].flatMap((key) => {
+  const covered = writes.map(({ key }) => key).filter((key) => scan.covers?.(key) !== false);
+  return [...new Set([...scan.keys, ...covered])].flatMap((key) => {
     const own = writes.filter((write) => write.key === key || write.twin === key);
     const settled = own.filter(
       (write) =>

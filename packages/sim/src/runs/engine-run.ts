@@ -11,6 +11,7 @@ import { CodecError, DamageError, DiskError } from '@torc/base/errors';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { decodeRecord, encodedRecordBytes, encodeRecordInto } from '@torc/base/record/codec';
 import { isLive } from '@torc/base/record/visibility';
+import { siblingCount, winningSiblingIsLive } from '@torc/base/record/encoded-record';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
 import { highestStamp } from '@torc/base/record/version-vector';
@@ -31,12 +32,15 @@ import { SimRandom } from '../random.ts';
 import { Scheduler } from '../scheduler.ts';
 import { randomEngineOptions, createEnginePorts } from './engine-setup.ts';
 import type { RunUntilPromiseSettles } from './retry-after-disk-read.ts';
+import { listStoredNames } from './name-listing.ts';
 
 export interface StorageEngineRunOptions {
   readonly seed: number;
   readonly steps: number;
   /** Whether to flip bits in tables during the run. */
   readonly flips: boolean;
+  /** Whether to list the keys through the key index after every step. */
+  readonly listsNames?: boolean;
   readonly planted?: readonly PlantedBug[];
 }
 
@@ -123,6 +127,7 @@ export class StorageEngineRun {
       while (goesOn && left > 0 && this.#violations.length === 0) {
         left -= 1;
         goesOn = await this.#step(engine, random, settle);
+        if (this.#options.listsNames === true) await this.#checkNames(engine, left % 2 === 0, settle);
       }
       if (this.#violations.length === 0) await this.#finishScan(engine, settle);
       if (this.#violations.length === 0) await this.#checkAll(engine, settle, 'before a restart');
@@ -242,6 +247,21 @@ export class StorageEngineRun {
     const counted = engine.valueCount(BUCKET);
     if (counted !== values)
       this.#violations.push(`${where} the value count is ${counted}, but reads return ${values} values`);
+  }
+
+  async #checkNames(engine: Engine, isReverse: boolean, settle: RunUntilPromiseSettles): Promise<void> {
+    engine.parts.keyIndex.start(BUCKET);
+    const scope = { db: BUCKET, positions: [{ from: 0, to: 0xffffffff }] };
+    const listed = await settle(listStoredNames(engine, scope, { from: new Uint8Array(0), isReverse }));
+    const wallMs = this.#clock.wallMs();
+    for (const [number, record] of listed === undefined ? [] : this.#model) {
+      const header = listed?.find(({ name }) => name === keyText(number))?.header;
+      const isListed = header !== undefined && winningSiblingIsLive(header, 0, wallMs);
+      // The header of a record with siblings does not show whether one of the others is live.
+      if (!isListed && header !== undefined && siblingCount(header, 0) > 1) continue;
+      if (isListed !== answersOf(record, wallMs).size > 0)
+        this.#violations.push(`the key index ${isListed ? 'has the deleted' : 'lacks'} key ${number}`);
+    }
   }
 
   /** Takes a snapshot if none is open, then advances its scan or finishes it. */

@@ -4,7 +4,7 @@
  */
 import { compareBytes } from '@torc/base/bytes';
 import type { TorcNode } from '@torc/node/node';
-import { keyRangeOfBucket } from '@torc/node/store/ranges';
+import { keyRangeOfBucket } from '@torc/storage/key';
 import { RecordWalk } from '@torc/node/store/record-walk';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import type { DurableWrite } from '../checkers/key-durability.ts';

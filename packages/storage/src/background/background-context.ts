@@ -10,7 +10,7 @@ import type { KeyRange } from '../key.ts';
 import type { Manifest } from '../manifest/manifest.ts';
 import type { MemtableSet } from '../memtable/memtable-set.ts';
 import type { EngineOptions } from '../options.ts';
-import type { TableSettings } from '../sstable/table-meta.ts';
+import type { TableMeta, TableSettings } from '../sstable/table-meta.ts';
 import type { VersionSet } from '../version/version-set.ts';
 import type { BackgroundJobControl } from './job-control.ts';
 
@@ -33,6 +33,10 @@ export interface BackgroundContext {
    * returns the changes. A key is not subtracted if it has a version newer than the compaction's inputs.
    */
   readonly dropped: (keys: readonly Uint8Array[], plan: CompactionPlan) => PendingKeyCountChange;
+  /** Writes the name files of new tables, for the databases that have a key index. */
+  readonly indexTables: (metas: readonly TableMeta[], pace: 'flush' | 'compaction') => Promise<void>;
+  /** The size of all name files. */
+  readonly indexBytes: () => number;
   /** Returns the key range of a table's block, or `undefined` if the table has no block at that offset. */
   readonly damagedRange: (table: number, offset: number) => KeyRange | undefined;
   /** Tracks a promise that is not awaited, so that an unexpected rejection is rethrown instead of being lost. */

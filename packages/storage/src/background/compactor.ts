@@ -265,7 +265,7 @@ export class Compactor {
       stepBytes: STEP_TABLES * tableBytes,
       isDiskFull: this.#isDiskFull,
       expectsDrops: this.#dropTimer !== undefined && this.hasSpareSpace,
-      roomBytes: this.#spaceBudget.availableBytes(free, this.#keepFreeBytes()),
+      roomBytes: this.#roomBytes(free, 0),
       replacedBytes: this.replaced.bytes,
       liveShare,
       ...rule,
@@ -337,7 +337,7 @@ export class Compactor {
     const { runs } = versionSet.current;
     const free = freeDiskBytes(disk);
     const reservedBytes = step.reservedBytes + running.bytes;
-    const roomBytes = this.#spaceBudget.availableBytes(free, this.#keepFreeBytes() + reservedBytes);
+    const roomBytes = this.#roomBytes(free, reservedBytes);
     const plan = planConcurrentMerge(runs, running, { ...options, roomBytes });
     if (plan === undefined) return undefined;
     this.#requested.onPlanned(plan, runs, step.rule);
@@ -356,6 +356,12 @@ export class Compactor {
     } finally {
       version.unpin();
     }
+  }
+
+  /** Returns the disk space for the tables of a merge. Their name files need space in proportion to the present ones. */
+  #roomBytes(free: number, reservedBytes: number): number {
+    const growth = 1 + this.#context.indexBytes() / Math.max(this.#context.versionSet.liveBytes, 1);
+    return this.#spaceBudget.availableBytes(free, this.#keepFreeBytes() + reservedBytes * growth) / growth;
   }
 
   /** Returns the disk space that a compaction step must leave free for flushes and the commit log. */
@@ -390,6 +396,7 @@ export class Compactor {
     const parts = mergePartsOf(plan, this.#context.options.compactionThreads, tableBytes);
     const jobs = parts.map((range) => this.#jobOf({ ...plan, range }, rule, tableBytes));
     const result = await this.jobs.run(jobs, addsKeys ? [keyFilter.buffer] : [], (run) => this.paced(run));
+    await this.paced(() => this.#context.indexTables(result.metas, 'compaction'));
     for (const [bucket, stamp] of result.purgedStamps) raiseStamp(this.purgedStamps, bucket, stamp);
     let dropped: PendingKeyCountChange | undefined;
     let isDurable = false;

@@ -201,7 +201,11 @@ export class Flusher {
       filled: chunks.map((_, chunk) => memtable.arena.filledBytes(chunk)),
     };
     const buffers = [keyFilter.buffer, ...chunks.map((chunk) => chunk.buffer)];
-    return this.#runPaced(held, isShort, () => control.run<FlushResult>('flush', job, buffers));
+    return this.#runPaced(held, isShort, async () => {
+      const result = await control.run<FlushResult>('flush', job, buffers);
+      await this.#context.indexTables(result.metas, 'flush');
+      return result;
+    });
   }
 
   /** Runs a flush job, and keeps its rate limit up to date. A flush that has lost its limit never gets one again. */

@@ -64,12 +64,18 @@ export class BackgroundJobControl {
     return this.#running > 0 || this.#clock.monotonicMs() < this.#busyUntilMs;
   }
 
+  /** Returns a number that no table has, or will get. */
+  takeNumber(): number {
+    this.#nextTable += 1;
+    return this.#nextTable - 1;
+  }
+
   allocateOutputs(count: number): JobOutputTableFile[] {
-    return Array.from({ length: count }, () => {
-      const number = this.#nextTable;
-      this.#nextTable += 1;
-      return { number, nonceLow: this.#random.uint32(), nonceHigh: this.#random.uint32() };
-    });
+    return Array.from({ length: count }, () => ({
+      number: this.takeNumber(),
+      nonceLow: this.#random.uint32(),
+      nonceHigh: this.#random.uint32(),
+    }));
   }
 
   run<R>(kind: string, job: unknown, buffers: readonly SharedArrayBuffer[] = []): Promise<R> {

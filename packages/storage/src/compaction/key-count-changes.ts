@@ -9,6 +9,7 @@ import type { MemtableSet } from '../memtable/memtable-set.ts';
 import type { BlockStore } from '../read/block-store.ts';
 import { CURSOR_NEEDS_DISK_READ, KEY_NOT_IN_TABLE, TableLookup } from '../sstable/table-lookup.ts';
 import type { LiveKeyCounts } from '../live-key-counts.ts';
+import type { SlotKeyCounts } from '../slot-key-counts.ts';
 import type { VersionSet } from '../version/version-set.ts';
 import { isKeyInRanges, findTableForKey, type SortedRun } from '../version/version.ts';
 import type { RecordCache } from '../cache/record-cache.ts';
@@ -20,6 +21,7 @@ export interface KeyCountChangeDeps {
   readonly versionSet: VersionSet;
   readonly blocks: BlockStore;
   readonly counts: LiveKeyCounts;
+  readonly slotCounts: SlotKeyCounts;
   readonly records: RecordCache;
   readonly dropping: WriteBarrierDuringKeyRemoval;
   readonly manifest: Manifest;
@@ -71,6 +73,7 @@ export function subtractExpiredKeysFromCounts(
       for (const bytes of isDurable ? keys : []) {
         const key = keyOf(bytes, deps);
         deps.records.remove(key, key.hash);
+        deps.slotCounts.forgetKey(bytes);
       }
       deps.dropping.end();
     },

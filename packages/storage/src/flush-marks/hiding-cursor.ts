@@ -20,6 +20,14 @@ export function hideFlushedRecords(cursor: Cursor, stamps: PendingFlushStamps): 
   return stamps.size === 0 ? cursor : new HidingCursor(cursor, stamps);
 }
 
+/** Returns the stamp of the pending mark that applies to a key or page, or 0. */
+export function pendingStampAt(all: PendingFlushStamps, bucket: number, position: number): number {
+  const stamps = isDataBucket(bucket) ? all.get(databaseOfBucket(bucket)) : undefined;
+  const stamp = stamps?.[slotGroupOf(position)] ?? 0;
+  if (stamp === UNREADABLE_MARK) throw new DamageError('a flush mark', 0, 'it lies in a damaged block');
+  return stamp;
+}
+
 class HidingCursor implements Cursor {
   readonly #inner: Cursor;
   readonly #stamps: PendingFlushStamps;
@@ -74,9 +82,7 @@ class HidingCursor implements Cursor {
     if (code !== CURSOR_AT_ENTRY) return code;
     const { keyBytes, keyStart, recordBytes, recordStart } = this.#inner;
     const bucket = readBucketFromKeyPrefix(keyBytes, keyStart);
-    const stamps = isDataBucket(bucket) ? this.#stamps.get(databaseOfBucket(bucket)) : undefined;
-    const stamp = stamps?.[slotGroupOf(readU32BigEndian(keyBytes, keyStart + 2))] ?? 0;
-    if (stamp === UNREADABLE_MARK) throw new DamageError('a flush mark', 0, 'it lies in a damaged block');
+    const stamp = pendingStampAt(this.#stamps, bucket, readU32BigEndian(keyBytes, keyStart + 2));
     this.#isHidden = isHiddenByMark(recordBytes, recordStart, stamp);
     return code;
   }

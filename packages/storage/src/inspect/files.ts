@@ -3,12 +3,13 @@ import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { CHECKPOINTS_DIRECTORY } from '../maintenance/checkpoint.ts';
 import { checkpointNumbers, logSegmentNumbers, manifestNumbers, isTemporaryName } from '../commit-log/names.ts';
-import { summaryNumbers, tableNumbers } from '../sstable/names.ts';
+import { nameFilesIn, summaryNumbers, tableNumbers } from '../sstable/names.ts';
 
 export type FileKind =
   | 'manifest'
   | 'table'
   | 'summary'
+  | 'names'
   | 'log'
   | 'checkpoint'
   | 'reserve'
@@ -83,6 +84,7 @@ export function fileKindOf(path: string): FileKind {
   const names = [path];
   if (tableNumbers(names).length > 0) return 'table';
   if (summaryNumbers(names).length > 0) return 'summary';
+  if (nameFilesIn(names).length > 0) return 'names';
   if (logSegmentNumbers(names).length > 0) return 'log';
   if (manifestNumbers(names).length > 0) return 'manifest';
   return checkpointNumbers(names).length > 0 ? 'checkpoint' : 'unknown';

@@ -135,6 +135,18 @@ export interface SummaryJob {
   readonly keepFreeBytes: number;
 }
 
+export interface NameFileJob {
+  readonly table: number;
+  readonly db: number;
+  /** The table's holes, which may have damaged blocks. */
+  readonly holes: readonly KeyRange[];
+  /** The job whose rate limit applies. */
+  readonly pace: 'flush' | 'compaction';
+  readonly settings: TableSettings;
+  /** The memory for sorting. More names are sorted in several passes. */
+  readonly sortBytes: number;
+}
+
 /** The input of the job that deletes obsolete files. */
 export interface RemoveFilesJob {
   readonly paths: readonly string[];

@@ -66,6 +66,8 @@ function discard(engine: Engine, select: (placed: ManifestTable) => readonly Key
     // would then find although scans would not.
     memtables.releaseLastFlushed();
     records.clear();
+    engine.parts.slotCounts.forgetAll();
+    engine.parts.keyIndex.wake();
     engine.flushMarks.reloadPending();
     return true;
   });

@@ -138,6 +138,7 @@ async function dropFromTables(engine: Engine, values: LiveKeys, range: KeyRange,
   dropping.end();
   memtables.releaseLastFlushed();
   records.clear();
+  engine.parts.slotCounts.forgetRange(range);
   engine.flushMarks.onRangeReplaced(range);
 }
 

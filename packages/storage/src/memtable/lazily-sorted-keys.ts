@@ -14,6 +14,7 @@ const FIRST_CAPACITY = 16;
 
 /** The offset of the ring position in an entry. The bucket before it is the same for all keys of a part. */
 const POSITION_AT = ENTRY_HEADER_BYTES + 2;
+const NAME_AT = POSITION_AT + 4;
 
 /** Up to this many refs, a loop is faster than creating a view to copy from. */
 const LOOP_COPY_REFS = 32;
@@ -33,13 +34,16 @@ export class LazilySortedKeys {
   /** The number of key comparisons so far. */
   comparisons = 0;
   readonly #arena: Arena;
+  readonly #comparedFrom: number;
   /** The keys in the order of their first writes. */
   #added: Uint32Array = NO_REFS;
   #sorting: Sorting<void> | undefined;
   #sliceEnd = 0;
 
-  constructor(arena: Arena) {
+  /** With the order `name`, the keys' positions are ignored. */
+  constructor(arena: Arena, order: 'position' | 'name' = 'position') {
     this.#arena = arena;
+    this.#comparedFrom = order === 'name' ? NAME_AT : POSITION_AT;
   }
 
   add(ref: number): void {
@@ -87,6 +91,7 @@ export class LazilySortedKeys {
 
   /** The positions are copied first. They decide most comparisons, which then cannot miss the CPU cache. */
   #sortRun(refs: Uint32Array): Uint32Array {
+    if (this.#comparedFrom === NAME_AT) return refs.toSorted((a, b) => this.#compare(a, b));
     const positions = refs.map((ref) =>
       readU32BigEndian(this.#arena.bytesOf(ref), offsetOfArenaRef(ref) + POSITION_AT),
     );
@@ -141,7 +146,7 @@ export class LazilySortedKeys {
     const leftBytes = left.getInt32(leftAt + 8, true) & KEY_LENGTH_MASK;
     const rightBytes = right.getInt32(rightAt + 8, true) & KEY_LENGTH_MASK;
     const end = ENTRY_HEADER_BYTES + Math.min(leftBytes, rightBytes);
-    let at = POSITION_AT;
+    let at = this.#comparedFrom;
     while (at + 4 <= end && left.getInt32(leftAt + at) === right.getInt32(rightAt + at)) at += 4;
     for (; at < end; at += 1) {
       const difference = left.getUint8(leftAt + at) - right.getUint8(rightAt + at);

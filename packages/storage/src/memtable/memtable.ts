@@ -327,7 +327,7 @@ export class Memtable implements UndoableMemtable {
     if (old === 0) {
       table.remove(at);
       this.#count -= 1;
-      this.orderedKeys.at(key.bucket, key.position).removeLast();
+      this.orderedKeys.removeLast(key.bucket, key.position);
     } else {
       table.replace(at, old);
       this.#markDead(old, false);

@@ -1,6 +1,8 @@
 /**
  * Lists a memtable's keys by database (bucket) and by part. The hash ring is divided into 256 equal ranges, called
  * parts. A cursor sorts only the parts that it enters, so a seek does not sort the whole memtable.
+ *
+ * A listing in name order copies the parts' new keys to a second list, so that writes need not maintain that one.
  */
 import type { Arena } from './arena.ts';
 import { LazilySortedKeys } from './lazily-sorted-keys.ts';
@@ -12,6 +14,12 @@ export const INDEX_KEY_RANGES_PER_BUCKET: number = 1 << PART_BITS;
 
 type Parts = (LazilySortedKeys | undefined)[];
 
+interface KeysByName {
+  readonly keys: LazilySortedKeys;
+  /** The number of keys that have been copied from each part. */
+  readonly copied: Uint32Array;
+}
+
 export class OrderedKeyIndex {
   /**
    * The numbers of the databases (buckets) that have keys in the memtable, in ascending order. Adding a database
@@ -20,6 +28,7 @@ export class OrderedKeyIndex {
   buckets: readonly number[] = [];
   readonly #arena: Arena;
   readonly #parts = new Map<number, Parts>();
+  readonly #byName = new Map<number, KeysByName>();
   #lastBucket = -1;
   #last: Parts = [];
 
@@ -35,6 +44,36 @@ export class OrderedKeyIndex {
 
   get(bucket: number, part: number): LazilySortedKeys | undefined {
     return this.#parts.get(bucket)?.[part];
+  }
+
+  /** Like `at`, but creates no part. */
+  find(bucket: number, position: number): LazilySortedKeys | undefined {
+    return this.get(bucket, position >>> (32 - PART_BITS));
+  }
+
+  /** Returns all keys that the bucket has now, which sort by name. */
+  byName(bucket: number): LazilySortedKeys | undefined {
+    const parts = this.#parts.get(bucket);
+    if (parts === undefined) return undefined;
+    const byName = this.#byName.get(bucket) ?? {
+      keys: new LazilySortedKeys(this.#arena, 'name'),
+      copied: new Uint32Array(parts.length),
+    };
+    this.#byName.set(bucket, byName);
+    const { keys, copied } = byName;
+    for (let n = 0; n < parts.length; n += 1) {
+      const part = parts[n];
+      if (part === undefined) continue;
+      for (let at = copied[n] as number; at < part.count; at += 1) keys.add(part.addedAt(at));
+      copied[n] = part.count;
+    }
+    return keys;
+  }
+
+  /** Removes the key that was last added at a position's part, whose write is being undone. */
+  removeLast(bucket: number, position: number): void {
+    this.at(bucket, position).removeLast();
+    this.#byName.delete(bucket);
   }
 
   #selectBucket(bucket: number): void {

@@ -213,7 +213,7 @@ export class PointReader {
   }
 
   /** Implements `Engine.provide`. */
-  async provide(cursor: Cursor): Promise<void> {
+  async provide(cursor: Pick<Cursor, 'wants' | 'provide'>): Promise<void> {
     this.#requireOpen();
     const { blocks } = this.#parts;
     const want = cursor.wants;

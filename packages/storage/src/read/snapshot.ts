@@ -3,13 +3,14 @@
  * until it is closed, and holds no lock.
  */
 import { assert } from '@torc/base/assert';
-import type { KeyRange } from '../key.ts';
+import { isHiddenByMark } from '../flush-marks/mark.ts';
+import type { EngineKey, KeyRange } from '../key.ts';
 import { BoundedCursor } from './bounded-cursor.ts';
 import type { Cursor } from '../cursor.ts';
 import { MergeCursor } from './merge-cursor.ts';
 import { SortedRunCursor } from './sorted-run-cursor.ts';
 import type { EngineParts } from '../engine-parts.ts';
-import { hideFlushedRecords, type PendingFlushStamps } from '../flush-marks/hiding-cursor.ts';
+import { hideFlushedRecords, pendingStampAt, type PendingFlushStamps } from '../flush-marks/hiding-cursor.ts';
 import { NO_PENDING_FLUSHES } from '../flush-marks/pending-marks.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 import { MemtableCursor } from '../memtable/memtable-cursor.ts';
@@ -117,6 +118,17 @@ export class Snapshot {
     return this.#version.runs;
   }
 
+  /** The memtables that this snapshot reads, newest first, each with its newest visible batch, or -1 for all. */
+  get memtables(): readonly { readonly memtable: Memtable; readonly batch: number }[] {
+    return this.#memtables.map((held) => ({ memtable: held.memtable, batch: held === this.active ? this.batch : -1 }));
+  }
+
+  /** Whether a flush had hidden the key's stored record, of which only the header is read. */
+  hides({ bucket, position }: EngineKey, record: Uint8Array, start: number): boolean {
+    if (this.#flushStamps.size === 0) return false;
+    return isHiddenByMark(record, start, pendingStampAt(this.#flushStamps, bucket, position));
+  }
+
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
@@ -126,9 +138,7 @@ export class Snapshot {
   }
 
   #inMemory(mayPause: boolean): Cursor[] {
-    return this.#memtables.map(
-      ({ memtable }) => new MemtableCursor(memtable, memtable === this.active.memtable ? this.batch : -1, mayPause),
-    );
+    return this.memtables.map(({ memtable, batch }) => new MemtableCursor(memtable, batch, mayPause));
   }
 }
 

@@ -1,13 +1,13 @@
 /**
  * Iterates over one data block. Keys are reassembled in `keyBytes`, and records are referenced in place.
  *
- * If `next` returns `false`, the cursor stays at its entry. Every loop moves forward through the block, so even a
- * corrupt block cannot cause an endless loop.
+ * If `next` or `previous` returns `false`, the cursor stays at its entry. Every loop moves forward through the block,
+ * so even a corrupt block cannot cause an endless loop.
  */
 import { compareBytes, copyBytes, copyBetweenDataViews, readU32, dataViewOf } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import type { TableIdentity } from './block-source.ts';
-import { restartArrayOffset, seekRestart } from './data-block.ts';
+import { restartArrayOffset, restartCount, seekRestart } from './data-block.ts';
 import { DataEntry } from './data-entry.ts';
 import { MAX_KEY_BYTES } from './limits.ts';
 
@@ -30,6 +30,7 @@ export class BlockCursor {
   #offset = 0;
   #copy: Uint8Array = NO_BYTES;
   #entriesEnd = 0;
+  #entryStart = 0;
 
   constructor(owner: TableIdentity) {
     this.#owner = owner;
@@ -82,6 +83,34 @@ export class BlockCursor {
     return true;
   }
 
+  last(): true {
+    this.#toEntryBefore(this.#entriesEnd);
+    return true;
+  }
+
+  /** Moves to the last entry below the key. If there is none, returns `false` and stays at the first entry. */
+  seekBelow(key: Uint8Array, start: number, end: number): boolean {
+    return !this.seek(key, start, end) || this.previous();
+  }
+
+  previous(): boolean {
+    if (this.#entryStart === 0) return false;
+    this.#toEntryBefore(this.#entryStart);
+    return true;
+  }
+
+  /** A key can only be reassembled from the restart point before it. */
+  #toEntryBefore(offset: number): void {
+    let [low, high] = [0, restartCount(this.#block) - 1];
+    while (low < high) {
+      const middle = (low + high + 1) >>> 1;
+      if (this.#restartOffset(middle) < offset) low = middle;
+      else high = middle - 1;
+    }
+    this.#toRestart(low);
+    while (this.entry.recordEnd < offset) this.#read(this.entry.recordEnd);
+  }
+
   #restartBelow(key: Uint8Array, start: number, end: number): number {
     const restart = seekRestart(this.#block, this.#entriesEnd, this.entry, key, start, end);
     if (restart < 0) throw this.#damaged();
@@ -110,6 +139,7 @@ export class BlockCursor {
     }
     copyBetweenDataViews(this.#words, entry.suffixStart, entry.suffixEnd, this.#keyWords, entry.shared);
     this.keyEnd = keyEnd;
+    this.#entryStart = at;
   }
 
   #copied(block: Uint8Array): Uint8Array {

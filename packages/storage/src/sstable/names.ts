@@ -1,8 +1,10 @@
-/** The file names of the tables (SSTables) and their summaries in a data directory. */
+/** The file names of the tables (SSTables), and of the summaries and name files that derive from them. */
 import { numberedName, parseNumberedNames } from '../numbered-names.ts';
 
 const TABLE = 'table-';
 const SUMMARY = 'summary-';
+const NAMES = 'names-';
+const NAME_FILE = /^names-(\d{10})-(0|[1-9]\d{0,3})$/;
 
 export function tableName(number: number): string {
   return numberedName(TABLE, number);
@@ -20,4 +22,20 @@ export function summaryName(tableNumber: number): string {
 /** Returns the numbers of the tables whose summaries are in a directory listing, in ascending order. */
 export function summaryNumbers(names: readonly string[]): number[] {
   return parseNumberedNames(SUMMARY, names);
+}
+
+export interface NameFilePlace {
+  readonly table: number;
+  readonly db: number;
+}
+
+export function nameFileName({ table, db }: NameFilePlace): string {
+  return `${numberedName(NAMES, table)}-${db}`;
+}
+
+export function nameFilesIn(names: readonly string[]): NameFilePlace[] {
+  return names.flatMap((name) => {
+    const [, table, db] = NAME_FILE.exec(name) ?? [];
+    return table === undefined ? [] : [{ table: Number(table), db: Number(db) }];
+  });
 }

@@ -1,5 +1,5 @@
 /**
- * A cursor over one SSTable. It implements the interface in `../cursor.ts`.
+ * A cursor over one SSTable. It implements the interface in `../cursor.ts`, and can also move backwards.
  *
  * If a `seek` or `next` needs a block that is not in memory, it returns `CURSOR_NEEDS_DISK_READ` and leaves the
  * position unchanged. To make that possible, a new block is loaded into a spare block cursor, which replaces the
@@ -41,6 +41,7 @@ import type { Table } from './table.ts';
  * `provide`. The limit has room to spare: one `seek` or `next` needs at most two index blocks and two data blocks.
  */
 const MAX_HELD = 8;
+const LAST_BLOCK = -1;
 const NO_HOLES: readonly KeyRange[] = [];
 
 export class TableCursor implements Cursor {
@@ -137,6 +138,22 @@ export class TableCursor implements Cursor {
     return this.#following(this.#partition, this.#block, this.#blocks);
   }
 
+  /** Moves to the last entry below the key. */
+  seekBelow(key: Uint8Array, start: number, end: number): CursorResultCode {
+    const partition = this.#table.partitionOf(key, start, end);
+    if (partition === this.#table.partitions || this.#holes.hasPartition(partition))
+      return this.#preceding(partition, 0);
+    if (!this.#toKey(partition, key, start, end)) return CURSOR_NEEDS_DISK_READ;
+    if (!this.#isInHole && this.#spare.seekBelow(key, start, end)) return this.#switchBlock();
+    return this.#preceding(partition, this.#toBlock);
+  }
+
+  previous(): CursorResultCode {
+    if (!this.#isAtEntry) return CURSOR_AT_END;
+    if (this.#current.previous()) return CURSOR_AT_ENTRY;
+    return this.#preceding(this.#partition, this.#block);
+  }
+
   provide(block: Uint8Array): void {
     assert(this.wants !== undefined, 'a block was provided that the cursor had not requested');
     if (this.#held.length === MAX_HELD) {
@@ -172,6 +189,22 @@ export class TableCursor implements Cursor {
     }
   }
 
+  /** Like `#following`, for the last entry of the previous block. */
+  #preceding(from: number, fromBlock: number): CursorResultCode {
+    for (let [partition, block] = [from, fromBlock]; ; block = this.#toBlock) {
+      if (block === 0) {
+        do partition -= 1;
+        while (partition >= 0 && this.#holes.hasPartition(partition));
+        if (partition < 0) return this.#end();
+      }
+      if (!this.#toPlace(partition, block === 0 ? LAST_BLOCK : block - 1)) return CURSOR_NEEDS_DISK_READ;
+      if (!this.#isInHole) {
+        this.#spare.last();
+        return this.#switchBlock();
+      }
+    }
+  }
+
   /**
    * Finds the data block of an index partition that may hold the key, and loads it into the spare block cursor
    * (`#spare`). Returns `false` if a disk read is needed first.
@@ -192,7 +225,7 @@ export class TableCursor implements Cursor {
       this.#index = index;
       this.#indexOffset = this.#handle.offset;
     }
-    return this.#load(index, partition, block);
+    return this.#load(index, partition, block === LAST_BLOCK ? indexEntryCount(index) - 1 : block);
   }
 
   #load(index: Uint8Array, partition: number, block: number): boolean {

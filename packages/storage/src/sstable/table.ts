@@ -85,18 +85,21 @@ export class Table implements TableIdentity {
     this.#partitions = indexEntryCount(topIndex);
   }
 
-  /** Opens a table and keeps its file open. The compressor is used only during this call. */
-  static open(disk: Disk, path: string, number: number, compressor: Compressor): Table {
+  /**
+   * Opens a table and keeps its file open. The compressor is used only during this call. `cacheNumber` replaces
+   * `number` as the table's identity.
+   */
+  static open(disk: Disk, path: string, number: number, compressor: Compressor, cacheNumber: number = number): Table {
     const file = disk.open(path);
     try {
-      return Table.#read(file, path, number, compressor);
+      return Table.#read(file, path, number, compressor, cacheNumber);
     } catch (error) {
       file.close();
       throw error;
     }
   }
 
-  static #read(file: DiskFile, path: string, number: number, compressor: Compressor): Table {
+  static #read(file: DiskFile, path: string, number: number, compressor: Compressor, cacheNumber: number): Table {
     const fileBytes = file.sizeBytes();
     const footerAt = fileBytes - TABLE_FOOTER_BYTES;
     if (footerAt < TABLE_HEADER_BYTES) throw new DamageError(path, 0, 'the file is too short to be a table');
@@ -107,7 +110,7 @@ export class Table implements TableIdentity {
     if (typeof header === 'string') throw new DamageError(path, 0, header);
     if (header.number !== number)
       throw new DamageError(path, 12, `the header belongs to table ${header.number}, not ${number}`);
-    const owner = { number, path, seed: header.seed };
+    const owner = { number: cacheNumber, path, seed: header.seed };
     if (file.readNow(bytes, 0, bytes.length, footerAt) !== bytes.length) {
       throw new DamageError(path, footerAt, 'the footer is truncated');
     }

@@ -147,6 +147,7 @@ export class RangeImport {
     versionSet.install(manifest.contents.tables.values());
     dropping.end();
     this.#clearRecordCache();
+    parts.slotCounts.forgetRange(this.#range);
     this.#engine.flushMarks.onRangeReplaced(this.#range);
     parts.probe.reached('range-imported');
     parts.tables.changed();

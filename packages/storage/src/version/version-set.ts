@@ -67,7 +67,7 @@ export class VersionSet {
   #current: Version;
 
   /**
-   * `onClosed` receives a table's number when the table has been closed, after its last reader has finished. `removed`
+   * `onClosed` receives a table's number after its last reader has finished, or when it is discarded. `removed`
    * receives the paths of a table's files when they are no longer needed, and must delete them in the background.
    */
   constructor(
@@ -172,7 +172,9 @@ export class VersionSet {
   discard(metas: readonly TableMeta[], error: unknown): void {
     for (const { number } of metas) {
       const open = this.#open.get(number);
-      if (open === undefined || open.versions > 0) continue;
+      if (open !== undefined && open.versions > 0) continue;
+      this.#onClosed(number);
+      if (open === undefined) continue;
       this.#open.delete(number);
       open.table.close();
       if (error instanceof DiskError && error.code === 'full') this.#removed([tableName(number)]);

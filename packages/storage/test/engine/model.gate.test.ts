@@ -37,6 +37,21 @@ test('under random operations and restarts, reads, scans, key counts and snapsho
   }
 });
 
+test('ranges of names and counts of slots match a model, although name files are deleted and corrupted', async () => {
+  const reached = new Set<string>();
+  for (let seed = SEED; seed < SEED + SEEDS; seed += 1) {
+    const run = new EngineModelRun(seed, [], true);
+    try {
+      await run.go(6);
+    } catch (error) {
+      throw new Error(`seed ${seed}`, { cause: error });
+    }
+    for (const branch of run.world.probe.counts.keys()) reached.add(branch);
+  }
+  for (const branch of ['name-file-built', 'name-file-replaced', 'compacted-into-the-bottom', 'disk-has-room-again'])
+    assert.ok(reached.has(branch), branch);
+});
+
 test('many quick restarts do not accumulate log segments without bound', async () => {
   const world = new World();
   for (let incarnation = 0; incarnation < 100; incarnation += 1) {

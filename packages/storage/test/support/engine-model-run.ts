@@ -20,6 +20,7 @@ import { NEEDS_DISK_ERROR } from '../../src/read/needs-disk.ts';
 import { RecordView } from '../../src/read/record-view.ts';
 import type { Snapshot } from '../../src/read/snapshot.ts';
 import { compareKeys, EngineModel, modelKey, type ModelKey } from './engine-model.ts';
+import { NameComparison } from './name-comparison.ts';
 import { keyOf, put, World } from './world.ts';
 
 const BUCKETS = [0, 1, 0xff01];
@@ -71,11 +72,13 @@ export class EngineModelRun {
   /** The record that a simulated second replica holds for each key. These records are merged into the engine. */
   readonly #remote = new Map<ModelKey, TorcRecord>();
   readonly #state = new Map<number, number>();
+  readonly #names: NameComparison | undefined;
   #engine: Engine | undefined;
   #snapshots: OpenSnapshot[] = [];
   #stamp = 0;
 
-  constructor(seed: number, planted: readonly PlantedBug[] = []) {
+  /** Comparing names after every step commits each batch at once, so runs without it are needed too. */
+  constructor(seed: number, planted: readonly PlantedBug[] = [], comparesNames = false) {
     this.#random = new SimRandom(seed);
     const cruelty = this.#random.pick([0, 0.3, 1]);
     const jobMs = this.#random.pick([
@@ -84,6 +87,7 @@ export class EngineModelRun {
     ] as const);
     this.world = new World({ seed, cruelty, jobMs, planted, faults: { shortWrites: 0.1 } });
     this.#options = randomOptions(this.#random);
+    this.#names = comparesNames ? new NameComparison(this.world, this.model, this.#random.fork('names')) : undefined;
     // A run that purges records does no merges, because the record to merge with might have been purged.
     this.#forgets = this.#random.chance(0.5);
     if (this.#forgets) this.model.rule = () => ({ horizon: this.#stamp - 20, wallMs: this.world.clock.wallMs() });
@@ -94,9 +98,11 @@ export class EngineModelRun {
       this.#engine = await this.world.open(this.#options, this.model);
       this.#engine.setPurgeRule(() => this.model.rule());
       this.model.checkAfterCrash(this.#engine);
+      this.#names?.start(this.#engine);
       await this.#check();
       for (let turn = this.#random.below(40); turn > 0; turn -= 1) await this.#turn();
       await this.#check();
+      await this.#names?.compareOnceBuilt(this.#engine);
       for (const open of this.#snapshots) await this.#walkAll(open);
       await this.#stop(incarnation);
     }
@@ -118,7 +124,9 @@ export class EngineModelRun {
     if (random.chance(0.05)) this.#closeSnapshot();
     if (random.chance(0.03)) this.#squeeze();
     if (random.chance(0.1)) this.model.agreeOnAll(this.#live);
+    await this.#names?.compare(this.#live);
     await this.world.scheduler.runFor(random.pick([0, 1, 1, 5, 50, 1200]));
+    await this.#names?.compare(this.#live);
   }
 
   async #write(): Promise<void> {
@@ -278,6 +286,7 @@ export class EngineModelRun {
     this.#snapshots = [];
     if (how === 'process') this.world.restartProcess();
     else this.world.restart(how === 'clean' ? 'dropped' : how, String(incarnation));
+    this.#names?.deleteFiles();
     this.world.disk.faults.set({ shortWrites: 0.1 });
   }
 }

@@ -6,7 +6,7 @@ import { type KnownOptions, warnOfIgnoredOptions } from '@torc/client/api/option
 import { RedisCommandStoreDriver } from '@torc/client/driver/command-driver';
 import { NODE_JS_CLOCK } from '@torc/client/timers';
 import { composeNode } from '@torc/node/compose';
-import type { Bucket } from '@torc/node/bucket';
+import { type Bucket, DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { requireNonMemberDirectory } from '@torc/server/directory/directory-check';
 import { EVICTION_POLICIES, MAX_BUDGET_BYTES } from '@torc/node/eviction/budget';
 import { InProcessRuntime } from '@torc/server/in-process-runtime';
@@ -54,6 +54,12 @@ export interface OpenOptions {
     | 'volatile-lfu'
     | 'volatile-random'
     | 'volatile-ttl';
+  /**
+   * The numbers of the databases that always have a key index, which `range` and `keys` need. With `auto`, a database
+   * gets one when it is first listed in order. `none` deletes all. A store without a directory ignores this. Default:
+   * `auto`.
+   */
+  readonly keyIndex?: 'auto' | 'none' | readonly number[];
   /** Opens a damaged directory by discarding the data that fails its checksum. Default: `false`. */
   readonly salvage?: boolean;
 }
@@ -66,6 +72,7 @@ const OPEN_OPTIONS: KnownOptions<OpenOptions> = {
   memtableBytes: 'other',
   maxmemoryBytes: 'other',
   maxmemoryPolicy: 'other',
+  keyIndex: 'other',
   salvage: 'boolean',
 };
 
@@ -207,16 +214,20 @@ async function closeAll({ embedded, runtime }: Opened): Promise<void> {
   await runtime.close();
 }
 
-function settingOf({ salvage = false, memoryBytes, memtableBytes }: OpenOptions): {
+function settingOf({ salvage = false, memoryBytes, memtableBytes, keyIndex = 'auto' }: OpenOptions): {
   readonly salvage: boolean;
   readonly engine: NonNullable<NodeRuntimeOptions['engine']>;
 } {
   if (salvage && (salvage as unknown) !== true) throw invalidOption('salvage', 'true or false');
   for (const [name, bytes] of Object.entries<unknown>({ memoryBytes, memtableBytes }))
     if (Number.isNaN(Number(bytes ?? 0))) throw invalidOption(name, 'a number of bytes');
+  const isDatabase = (db: unknown): boolean => DEFAULT_BUCKETS.some((bucket) => bucket.db === db);
+  if (Array.isArray(keyIndex) ? !keyIndex.every(isDatabase) : keyIndex !== 'auto' && keyIndex !== 'none')
+    throw invalidOption('keyIndex', "'auto', 'none' or an array of database numbers");
   const lowered = memoryBytes === undefined ? loweredMemoryBudget(memoryLimitBytes(), memtableBytes) : undefined;
   const engine = {
     reserveStepBytes: RESERVE_STEP_BYTES,
+    keyIndex,
     ...(lowered === undefined ? {} : { memoryBytes: lowered, memtableBytes: defaultMemtableBytes(lowered) }),
     ...(memoryBytes === undefined ? {} : { memoryBytes }),
     ...(memtableBytes === undefined ? {} : { memtableBytes }),

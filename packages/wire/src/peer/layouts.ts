@@ -1,5 +1,6 @@
 /** The layout of each kind of message after the common header. See `docs/internals/protocols/peer-messages.md`. */
 import { type NodeDatabaseStats, SHARDING_LAYOUT_SWITCH_STEPS } from './database-messages.ts';
+import type { RingPositionRange } from './listing-messages.ts';
 import type { ShardSize, SizesMessage } from './eviction-messages.ts';
 import {
   blob,
@@ -22,7 +23,6 @@ import type { LoadMetricsReply, AssignLeadersMessage } from './load-messages.ts'
 import {
   PEER_REFUSAL_CODES,
   type PeerMessage,
-  type RingPositionRange,
   type PartitionReplicaReference,
   type NodeBootCountAndBootId,
   DIVERSION_STEPS,
@@ -66,6 +66,9 @@ const ranges = validatedField(
   (all) => all.length > 0 && all.every(({ from, to }, at) => from <= to && from > (all[at - 1]?.to ?? -1)),
   'invalid peer message: the list of hash ranges is empty or out of order',
 );
+const positions = { ...request, bucket: u16, fromAnyReplica: booleanField, ranges };
+/** An exclusive bound is one byte longer than its key. */
+const nameBound = blob('engineKeyBytes');
 const term = struct<MerkleTreeScope['term']>({ placement: u53, count: u53, node: u53 });
 const subject = {
   partition: u32,
@@ -192,6 +195,22 @@ export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, 
     struct({ ...request, bucket: u16, fromAnyReplica: booleanField, place: u32, limit, ranges, type: u16 }),
   ],
   'listed-keys': [21, struct({ ...reply, next: u53, keys: list(key, 'pageEntries') })],
+  'list-names': [
+    151,
+    struct({
+      ...positions,
+      from: nameBound,
+      to: optional(nameBound),
+      isReverse: booleanField,
+      startsIndex: booleanField,
+      limit,
+      type: optional(u16),
+    }),
+  ],
+  'listed-names': [152, struct({ ...reply, keys: list(key, 'pageEntries'), last: optional(key) })],
+  'index-keys': [153, struct({ bucket: u16 })],
+  'count-keys': [154, struct(positions)],
+  'counted-keys': [155, struct({ ...reply, count: u53 })],
   fetch: [22, struct({ ...request, bucket: u16, key })],
   fetched: [23, struct({ ...reply, record: optional(blob('recordBytes')) })],
   busy: [24, struct({ sequence: u53, durationMs: u32 })],

@@ -21,6 +21,7 @@ import type { DiskMessage } from './disk-messages.ts';
 import type { Reply, Request, MessageHeader } from './envelope.ts';
 import type { EvictionMessage } from './eviction-messages.ts';
 import type { LevelMessage } from './level-messages.ts';
+import type { ListingMessage } from './listing-messages.ts';
 import type { LoadBalancingMessage } from './load-messages.ts';
 import type {
   DrainStatusReply,
@@ -50,50 +51,6 @@ export interface FetchRecordReply extends Reply {
   readonly record?: Uint8Array;
 }
 
-/** An inclusive range of ring positions: u32 each. */
-export interface RingPositionRange {
-  readonly from: number;
-  readonly to: number;
-}
-
-/** Requests a page of live keys (`docs/internals/scan.md`). */
-export interface ListKeysRequest extends Request {
-  readonly kind: 'list-keys';
-  readonly bucket: number;
-  /**
-   * If true, any node with complete replicas of the requested ranges may answer. If false, the receiver must be the
-   * leader of all those ranges.
-   */
-  readonly fromAnyReplica: boolean;
-  /**
-   * The point (u32) at which this page of the key scan starts, within the first requested hash ring position. Several
-   * keys can have the same ring position, and are then ordered by a secondary hash. Keys at that first position are
-   * skipped if their secondary hash is below this value.
-   */
-  readonly place: number;
-  /** Approximate number of keys to return. */
-  readonly limit: number;
-  /**
-   * The ranges of ring positions whose keys are listed. There must be at least one, and they must be ascending and must
-   * not overlap.
-   */
-  readonly ranges: readonly RingPositionRange[];
-}
-
-/** Like `list-keys`, for the keys of one type. */
-export interface ListKeysByTypeRequest extends Omit<ListKeysRequest, 'kind'> {
-  readonly kind: 'list-typed-keys';
-  /** The type's number in a record (u16). */
-  readonly type: number;
-}
-
-export interface ListKeysReply extends Reply {
-  readonly kind: 'listed-keys';
-  /** The scan cursor (u53) at which the next page starts. It is 0 if all the requested ranges have been listed. */
-  readonly next: number;
-  readonly keys: readonly Uint8Array[];
-}
-
 /**
  * The reasons for rejecting a request. The wire value of a reason is its index in this list plus 2, so add new reasons
  * at the end. The wire value 1 is reserved.
@@ -119,6 +76,8 @@ export const PEER_REFUSAL_CODES = [
   'too-many-siblings',
   /** The receiver is currently unable to change the topology or to vote on a change. */
   'not-authority',
+  /** The receiver cannot list or count the keys without a scan. Since protocol 6. */
+  'no-index',
 ] as const;
 
 export type PeerRefusalCode = (typeof PEER_REFUSAL_CODES)[number];
@@ -338,9 +297,7 @@ export type PeerMessage =
   | DiversionMessage
   | StallWarningMessage
   | GossipEnvelope
-  | ListKeysRequest
-  | ListKeysByTypeRequest
-  | ListKeysReply
+  | ListingMessage
   | AnnounceNodeBootRequest
   | AnnounceNodeBootReply
   | ChangeReplicaStateRequest

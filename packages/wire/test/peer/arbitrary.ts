@@ -50,6 +50,8 @@ const ranges = fc
     starts.toSorted((a, b) => a - b).map((from, at, all) => ({ from, to: (all[at + 1] ?? from + 1) - 1 })),
   );
 
+const positions = { ...request, bucket: u16, fromAnyReplica: fc.boolean(), ranges };
+
 const subject = {
   partition: u32,
   term: fields({ placement: u53, count: u53, node: u53 }),
@@ -108,6 +110,24 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     type: u16,
   }),
   'listed-keys': fields({ kind: only('listed-keys'), ...reply, next: u53, keys: fc.array(bytes, { maxLength: 5 }) }),
+  'list-names': fields(
+    {
+      kind: only('list-names'),
+      ...positions,
+      from: bytes,
+      isReverse: fc.boolean(),
+      startsIndex: fc.boolean(),
+      limit: upTo(4096),
+    },
+    { to: bytes, type: u16 },
+  ),
+  'listed-names': fields(
+    { kind: only('listed-names'), ...reply, keys: fc.array(bytes, { maxLength: 5 }) },
+    { last: bytes },
+  ),
+  'index-keys': fields({ kind: only('index-keys'), stamp: u53, bucket: u16 }),
+  'count-keys': fields({ kind: only('count-keys'), ...positions }),
+  'counted-keys': fields({ kind: only('counted-keys'), ...reply, count: u53 }),
   greet: fields({ kind: only('greet'), ...request, ...start }, { after: fields(start) }),
   greeted: fields({ kind: only('greeted'), ...reply, epoch: u53 }, { knows: fields(start) }),
   'change-replicas': fields({

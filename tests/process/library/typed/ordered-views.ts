@@ -1,7 +1,7 @@
-/** Ranges of sorted sets, streams and transactional messages, which are the same for every form of store and layout. */
+/** Ranges of keys, sorted sets and streams, and transactional messages, for every form of store and layout. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, it } from 'node:test';
-import type { Store, StreamRangeOptions } from 'torc';
+import type { Store, StreamRangeOptions, ViewRangeOptions } from 'torc';
 import { z } from 'zod';
 import { collect, promptly, times } from './conformance.ts';
 
@@ -16,6 +16,71 @@ export function describeOrderedViews(newStore: () => Store | Promise<Store>): vo
     await store.command(['FLUSHDB']);
   });
   afterEach(() => Promise.all([store.close(), other.close()]));
+
+  it('a view pages through its ids in both directions, with cursors that fit into a URL', async () => {
+    const view = store.json<number>('v:');
+    const ids = ['', '1', '10', '2', 'a/b?c', 'é', '\u{10ffff}'];
+    await view.putMany(ids.map((id, at) => [id, at]));
+    await Promise.all([store.put('v', '0'), store.put('v;', '0'), store.set('v:set').add('member')]);
+    for (const reverse of [false, true]) {
+      const pages: string[][] = [];
+      for (let cursor: string | undefined; pages.length === 0 || cursor !== undefined; ) {
+        const listing = (pages.length % 2 === 0 ? store : other).json('v:').range({ reverse, limit: 3, cursor });
+        pages.push((await listing.toArray()).map(([id]) => id));
+        cursor = listing.cursor;
+        assert.match(cursor ?? '-', /^[\w-]+$/);
+      }
+      assert.deepEqual([pages.length, pages.flat()], [3, reverse ? ids.toReversed() : ids]);
+    }
+    const whole = view.range({ limit: ids.length });
+    assert.deepEqual([(await whole.toArray())[2], whole.cursor], [['10', 2], undefined]);
+  });
+
+  it('a range of a view keeps to its prefix and bounds, and rejects what it cannot continue', async () => {
+    const view = store.json<number>('v:');
+    await view.putMany(['a', 'b1', 'b2', 'b3', 'c'].map((id) => [id, 0]));
+    const ids = async (options: ViewRangeOptions): Promise<string> =>
+      (await view.range(options).toArray()).map(([id]) => id).join();
+    assert.deepEqual(
+      [await ids({ gt: 'a', lte: 'b2' }), await ids({ prefix: 'b', gte: 'a', lt: 'z' })],
+      ['b1,b2', 'b1,b2,b3'],
+    );
+    assert.deepEqual([await ids({ prefix: 'b', gt: 'c' }), await ids({ gt: 'b1', lt: 'b1' })], ['', '']);
+    const listing = view.range({ prefix: 'b' });
+    await listing.next();
+    const { cursor } = listing;
+    assert.deepEqual([await ids({ prefix: 'b', cursor }), await ids({ prefix: 'b', cursor, lt: 'b0' })], ['b2,b3', '']);
+    const foreign = [{ cursor }, { prefix: 'c', cursor }, { prefix: 'b', cursor, reverse: true }, { cursor: '' }];
+    for (const options of [...foreign, { gt: 'b', lt: 'a' }, { limit: 0 }, { limit: 1.5 }])
+      await assert.rejects(ids(options), INVALID);
+  });
+
+  it('a range fills its limit although it skips invalid values', async () => {
+    await store.putMany(['1', 'x', '"3"', '4', '5'].map((value, at) => [`v:${at}`, value]));
+    const view = store.json('v:', { schema: z.number() });
+    const skipped: string[] = [];
+    const listing = view.range({ limit: 2, onInvalid: (_, id) => skipped.push(id) });
+    assert.deepEqual(
+      [(await listing.toArray()).flat(), skipped],
+      [
+        ['0', 1, '3', 4],
+        ['1', '2'],
+      ],
+    );
+    assert.deepEqual(await view.range({ cursor: listing.cursor }).toArray(), [['4', 5]]);
+    await assert.rejects(view.range().toArray(), INVALID);
+  });
+
+  it('keys lists binary names of all types, and clear deletes only the strings of its view', async () => {
+    const view = store.json<number>('v:');
+    await view.putMany(Array.from({ length: 1100 }, (_, n) => [String(n), n]));
+    await Promise.all([store.put(Uint8Array.of(0xff, 0xff), ''), store.set('v:set').add('member')]);
+    assert.deepEqual([await view.clear(), await view.clear()], [1100, 0]);
+    assert.deepEqual(await store.keys().toArray(), [Buffer.from('v:set'), Buffer.of(0xff, 0xff)]);
+    assert.deepEqual(await store.keys({ prefix: Uint8Array.of(0xff), type: 'string' }).toArray(), [
+      Buffer.of(0xff, 0xff),
+    ]);
+  });
 
   it('a range of scores can exclude its bounds', async () => {
     const scores = store.sortedSet('z');

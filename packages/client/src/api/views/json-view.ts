@@ -4,6 +4,14 @@ import { bytesOf, utf8TextOf } from '../bytes.ts';
 import { CALL_OPTIONS, type CallOptions } from '../call.ts';
 import { type KnownOptions, warnOfIgnoredOptions } from '../options.ts';
 import { TorcError } from '../errors.ts';
+import {
+  type ItemFetcher,
+  type Listing,
+  LISTING_OPTIONS,
+  listingOf,
+  type ListingOptions,
+  pagesOfStrings,
+} from '../key-range.ts';
 import { type WatchOptions, watchKey } from '../key-wait.ts';
 import type { ScriptValue } from '../script-value.ts';
 import {
@@ -15,11 +23,13 @@ import {
   type ViewBackend,
   WRITE_OPTIONS,
 } from './backend.ts';
+import type { Bounds } from './bounds.ts';
 import { durationWord, entriesOf, expiryWords } from './command-words.ts';
 import { bytesIn } from './replies.ts';
 import type { JsonCodec } from './codec/json-codec.ts';
 import { PageSizer } from './page-sizer.ts';
 import { type SkipOptions, skipperOf } from './skip-invalid.ts';
+import type { StoreBackend } from './store-backend.ts';
 
 /** The options of `JsonView.put`. */
 export interface JsonPutOptions extends CallOptions, ExpiryOptions {
@@ -33,6 +43,14 @@ const PUT_OPTIONS: KnownOptions<JsonPutOptions> = { ifAbsent: 'boolean', ...WRIT
 export interface EntriesOptions extends CallOptions, SkipOptions {}
 
 const ENTRIES_OPTIONS: KnownOptions<EntriesOptions> = { onInvalid: 'other', ...CALL_OPTIONS };
+
+/** The options of `JsonView.range`. Its bounds are ids. */
+export interface ViewRangeOptions extends ListingOptions, Bounds, SkipOptions {
+  /** Only ids that begin with this. */
+  readonly prefix?: string | undefined;
+}
+
+const RANGE_OPTIONS: KnownOptions<ViewRangeOptions> = { onInvalid: 'other', ...LISTING_OPTIONS };
 
 /** The options of `JsonView.update`. Without an expiry, the key keeps the one that it has. */
 export interface UpdateOptions extends CallOptions, ExpiryOptions {}
@@ -145,28 +163,40 @@ export class JsonView<T, Input = T> {
   }
 
   /**
-   * Iterates over the ids and values in no particular order, one page at a time. It scans the whole database, unless
-   * the prefix has a hash tag, and skips keys that hold collections. The timeout applies to each page.
+   * Lists ids and values in the byte order of the ids. For example, `{ reverse: true, limit: 20 }` gives the last
+   * twenty. It skips keys that hold collections. The first call starts the database's key index, unless the prefix has a
+   * hash tag, and waits for it unless `timeoutMs` is given.
+   */
+  range(options: ViewRangeOptions = {}): Listing<[id: string, value: T]> {
+    warnOfIgnoredOptions('range', options, RANGE_OPTIONS);
+    return listingOf(() => {
+      const store = this.#backend.store('range');
+      const keyOf = (id: string): Uint8Array => this.#key(id);
+      const request = { prefix: keyOf(options.prefix ?? ''), type: 'string', options, keyOf };
+      return { calls: store.calls, request, fetch: this.#entryFetcher(store, options) };
+    }, options.cursor);
+  }
+
+  /**
+   * Iterates over all ids and values, and skips keys that hold collections. It works like `range` if it can. Otherwise
+   * it scans the whole database, in no particular order. The timeout applies to each page.
    */
   async *entries(options: EntriesOptions = {}): AsyncGenerator<[id: string, value: T], void, undefined> {
     warnOfIgnoredOptions('entries', options, ENTRIES_OPTIONS);
     const store = this.#backend.store('entries');
-    const prefix = bytesOf('prefix', this.prefix);
-    const [sizer, skipIfInvalid] = [new PageSizer(), skipperOf(options)];
-    for await (const keys of store.calls.pages(prefix, options)) {
-      for (let at = 0; at < keys.length; ) {
-        const replies = await sizer.fetch((count) => store.readMany(keys.slice(at, at + count), options));
-        for (const reply of replies) {
-          const id = utf8TextOf((keys[at++] as Uint8Array).subarray(prefix.length));
-          if (id === undefined || reply === null) continue;
-          const entry = await skipIfInvalid<[string, T]>(id, async () => [
-            id,
-            (await store.deadline(options).limit(this.#decode(reply, id))) as T,
-          ]);
-          if (entry !== undefined) yield entry;
-        }
-      }
-    }
+    const fetch = this.#entryFetcher(store, options);
+    for await (const keys of pagesOfStrings(store.calls, this.#key(''), options))
+      for await (const [, entry] of fetch(keys)) yield entry;
+  }
+
+  /**
+   * Deletes all values in batches, and returns their number. Keys that hold collections stay, and so may those that are
+   * written meanwhile. It is not atomic: a failure after the first batch has the code `unknown`.
+   */
+  async clear(options: CallOptions = {}): Promise<number> {
+    warnOfIgnoredOptions('clear', options, CALL_OPTIONS);
+    const store = this.#backend.store('clear');
+    return store.deleteAll(pagesOfStrings(store.calls, this.#key(''), options), options);
   }
 
   /**
@@ -179,8 +209,28 @@ export class JsonView<T, Input = T> {
   }
 
   /** Returns this view as a part of a transaction. Only calls on the returned view belong to the transaction. */
-  in(transaction: Transaction): Omit<JsonView<T, Input>, 'entries' | 'watch' | 'in'> {
+  in(transaction: Transaction): Omit<JsonView<T, Input>, 'range' | 'entries' | 'clear' | 'watch' | 'in'> {
     return new JsonView(transaction.backendFor(this.#backend), this.prefix, this.#codec);
+  }
+
+  #entryFetcher(store: StoreBackend, options: EntriesOptions): ItemFetcher<[id: string, value: T]> {
+    const prefixBytes = this.#key('').length;
+    const [sizer, skipIfInvalid] = [new PageSizer(), skipperOf(options)];
+    const decode = async (id: string, reply: ScriptValue): Promise<[string, T]> => {
+      const value = this.#decode(reply, id);
+      return [id, (value instanceof Promise ? await store.deadline(options).limit(value) : value) as T];
+    };
+    return async function* (keys) {
+      for (let at = 0; at < keys.length; ) {
+        for (const reply of await sizer.fetch((count) => store.readMany(keys.slice(at, at + count), options))) {
+          const key = keys[at++] as Uint8Array;
+          const id = utf8TextOf(key.subarray(prefixBytes));
+          const entry =
+            id === undefined || reply === null ? undefined : await skipIfInvalid(id, () => decode(id, reply));
+          if (entry !== undefined) yield [key, entry];
+        }
+      }
+    };
   }
 
   #setCommand(id: string, value: Input, options: readonly string[]): PendingCommand {

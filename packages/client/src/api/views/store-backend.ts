@@ -68,6 +68,21 @@ export class StoreBackend implements ViewBackend {
     });
   }
 
+  /** Deletes the keys of each page with one command, and returns the number that existed. */
+  async deleteAll(pages: AsyncIterable<readonly Uint8Array[]>, options: CallOptions): Promise<number> {
+    let count = 0;
+    try {
+      for await (const [first, ...others] of pages)
+        if (first !== undefined)
+          count += Number(await this.calls.send('write', first, ['DEL', first, ...others], options));
+      return count;
+    } catch (cause) {
+      if (count === 0 || !(cause instanceof TorcError)) throw cause;
+      const text = `clear failed after it had deleted ${count} values`;
+      throw new UnknownOutcome(undefined, `${text}: ${stripNothingWasWrittenClause(cause.message)}`, { cause });
+    }
+  }
+
   /**
    * Compares values, not versions. If the key has changed and changed back, the result is the same as if the whole
    * update had run at the time of its write.

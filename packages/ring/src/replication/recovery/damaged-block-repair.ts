@@ -12,11 +12,11 @@
  */
 import { type DamageError, DiskError } from '@torc/base/errors';
 import type { Leadership } from '@torc/cluster/leadership';
-import type { KeyRange } from '@torc/storage/key';
+import { type KeyRange, keyRangeOfBucket } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import { damagedRanges, discardDamagedRanges, markKeyRangeDamaged } from '@torc/storage/maintenance/damage';
 import type { NodeParts } from '@torc/node/node-parts';
-import { keyRangeOfBucket, keyRangesOverlap } from '@torc/node/store/ranges';
+import { keyRangesOverlap } from '@torc/node/store/ranges';
 import { REPLICATION_STATE_BUCKET } from '../replica-store/state-records.ts';
 import type { EngineReplicaStore } from '../engine-replica-store.ts';
 import type { Partitions } from '../partitions.ts';

@@ -6,7 +6,7 @@ import { DamageError } from '@torc/base/errors';
 import { hash32 } from '@torc/base/hash';
 import { isAbsent } from '@torc/storage/absent-record';
 import { RecordWalk } from '@torc/node/store/record-walk';
-import { keyRangeOfBucket } from '@torc/node/store/ranges';
+import { keyRangeOfBucket } from '@torc/storage/key';
 import type { Engine } from '@torc/storage/engine';
 import type { Cursor } from '@torc/storage/cursor';
 import type { Partitions } from '../partitions.ts';

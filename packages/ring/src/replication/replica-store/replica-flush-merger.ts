@@ -17,9 +17,14 @@ import {
   isHiddenByMark,
   POSITIONS_PER_SLOT_GROUP,
 } from '@torc/storage/flush-marks/mark';
-import { collectionPageBucketOf, databaseOfBucket, EngineKey, type KeyRange } from '@torc/storage/key';
+import {
+  collectionPageBucketOf,
+  databaseOfBucket,
+  EngineKey,
+  type KeyRange,
+  keyRangeOfRingPositions,
+} from '@torc/storage/key';
 import type { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
-import { keyRangeOfRingPositions } from '@torc/node/store/ranges';
 import { RangeScan } from './record-scan.ts';
 
 /** The work of one step, in records. Beginning a scan counts as `SCAN_COST` records. */

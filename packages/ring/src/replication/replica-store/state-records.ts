@@ -20,10 +20,10 @@ import {
   FIRST_RESERVED_BUCKET_NUMBER,
   KEY_PREFIX_BYTES,
   writeKeyPrefix,
+  keyRangeOfBucket,
 } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '@torc/node/node-parts';
-import { keyRangeOfBucket } from '@torc/node/store/ranges';
 import { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import type { PersistentPartitionId } from '../partitions.ts';
 import { keyBytesToString } from './change-list.ts';

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { keyRangeOfRingPositions } from '@torc/node/store/ranges';
+import { keyRangeOfRingPositions } from '@torc/storage/key';
 import { NodeWorld } from '@torc/testkit/node-world';
 import { forEachRecordSync, RangeScan } from '../../../src/replication/replica-store/record-scan.ts';
 

@@ -10,6 +10,10 @@ import { KEYS_PATH, pathOfKey } from './key-path.ts';
 
 const DEFAULT_COUNT = 100;
 
+export const TYPE_PARAMETER: z.ZodType<string> = z
+  .enum(['string', 'hash', 'list', 'set', 'zset', 'stream'])
+  .meta({ description: 'Lists only keys of this type.', example: 'string' });
+
 const QUERY = z.strictObject({
   db: DB_PARAMETER.optional(),
   level: CONSISTENCY_LEVEL_PARAMETER.optional(),
@@ -19,10 +23,7 @@ const QUERY = z.strictObject({
     .optional()
     .meta({ description: 'The cursor of the previous page.' }),
   match: z.string().optional().meta({ description: 'A pattern, as for `SCAN`.', example: 'greet*' }),
-  type: z
-    .enum(['string', 'hash', 'list', 'set', 'zset', 'stream'])
-    .optional()
-    .meta({ description: 'Lists only keys of this type.', example: 'string' }),
+  type: TYPE_PARAMETER.optional(),
   count: numericParameter(z.int().min(1).max(MAX_KEYS_PER_SCAN_PAGE))
     .optional()
     .meta({ description: `About how many keys to examine. Default: ${DEFAULT_COUNT}.`, example: 1000 }),
@@ -38,6 +39,14 @@ const PAGE = z.object({
   cursor: z.string().nullable(),
 });
 
+export const KEY_PAGE_RESPONSES: Route['responses'] = {
+  200: {
+    description:
+      'The `keys`, each with its `path`, and a `cursor`, which is null on the last page. Pages may be empty.',
+    content: { 'application/json': { schema: PAGE } },
+  },
+};
+
 const SCAN: Route = {
   method: 'get',
   path: KEYS_PATH,
@@ -45,13 +54,7 @@ const SCAN: Route = {
   summary: 'Lists a page of keys.',
   description: 'Runs `SCAN`.',
   request: { query: QUERY },
-  responses: {
-    200: {
-      description:
-        'The `keys`, each with its `path`, and a `cursor`, which is null on the last page. Pages may be empty.',
-      content: { 'application/json': { schema: PAGE } },
-    },
-  },
+  responses: KEY_PAGE_RESPONSES,
 };
 
 export function addScanRoute(app: HttpApp): void {
@@ -65,9 +68,13 @@ async function scanKeys(exchange: HttpExchange): Promise<Response> {
   const reply = await caller.run(['SCAN', cursor, 'COUNT', String(count), ...filter], { db, level });
   const [nextBytes, keys] = reply as readonly [Uint8Array, readonly Uint8Array[]];
   const next = Buffer.from(nextBytes).toString();
+  return keyPageResponse(keys, db, next === '0' ? null : next);
+}
+
+export function keyPageResponse(keys: readonly Uint8Array[], db: number, cursor: string | null): Response {
   const page: z.infer<typeof PAGE> = {
     keys: keys.map((bytes) => Buffer.from(bytes)).map((key) => ({ key: key.toString(), path: pathOfKey(key, db) })),
-    cursor: next === '0' ? null : next,
+    cursor,
   };
   return jsonResponse(JSON.stringify(page));
 }

@@ -1,4 +1,6 @@
 /** Lists keys and reads values one page at a time, with ordinary commands, so that the user's rights apply. */
+import { Glob } from '@torc/base/glob';
+import { keyLengthThroughHashTag } from '@torc/base/position';
 import type { CompiledAclRights } from '@torc/commands/acl/rights';
 import type { KeyMetadata, KeyListPage, KeyListQuery, KeyContentsPage, KeyContentsQuery } from '@torc/dashboard/model';
 import type { Reply } from '@torc/wire/resp/reply';
@@ -15,6 +17,7 @@ const ENTRY_FIELDS = 32;
 const SCAN_ROUNDS = 8;
 
 type Run = (...args: (string | Uint8Array)[]) => Promise<Reply>;
+type Keys = Pick<KeyListPage, 'cursor'> & { readonly keys: readonly Uint8Array[] };
 type Rows = Pick<KeyContentsPage, 'rows' | 'cursor'>;
 
 interface TypeReader {
@@ -36,8 +39,42 @@ const READERS: Readonly<Record<string, TypeReader>> = {
 export async function scanPageOfKeys(
   caller: RequestCommandRunner,
   rights: CompiledAclRights,
-  { db, pattern, type, cursor }: KeyListQuery,
+  query: KeyListQuery,
+  hasIndex: boolean,
 ): Promise<KeyListPage> {
+  const glob = new Glob(parseOptionallyQuotedBytes(query.pattern));
+  const prefix = glob.literalPrefix();
+  const isOrdered = hasIndex || keyLengthThroughHashTag(prefix, 0, prefix.length) > 0;
+  const mayList = rights.allows('torc.range') && rights.readsPrefix(query.db, prefix);
+  // The cursor of a scan is a number.
+  const listsInOrder = query.cursor === null ? isOrdered && mayList : !/^\d+$/.test(query.cursor);
+  const { keys, cursor } = await (listsInOrder ? keysInOrder(caller, query, glob) : scannedKeys(caller, rights, query));
+  const facts = await factsOf(caller, rights, query.db, keys);
+  return { keys: facts.filter((one) => one.type !== 'none'), cursor };
+}
+
+async function keysInOrder(
+  caller: RequestCommandRunner,
+  { db, type, cursor }: KeyListQuery,
+  glob: Glob,
+): Promise<Keys> {
+  const keys: Uint8Array[] = [];
+  let next: Uint8Array | null = parseOptionallyQuotedBytes(cursor ?? '-');
+  for (let round = 0; round < SCAN_ROUNDS && keys.length < PAGE_KEYS && next !== null; round += 1) {
+    const options = ['MIN', next, 'COUNT', String(PAGE_KEYS * 2 ** round), ...(type === null ? [] : ['TYPE', type])];
+    const reply = await caller.run(['TORC.RANGE', glob.literalPrefix(), ...options], { db });
+    const [after, found] = reply as [Uint8Array | null, Uint8Array[]];
+    keys.push(...found.filter((key) => glob.isAll || glob.matches(key, 0, key.length)));
+    next = after;
+  }
+  return { keys, cursor: next && formatBytesQuotedIfNeeded(next) };
+}
+
+async function scannedKeys(
+  caller: RequestCommandRunner,
+  rights: CompiledAclRights,
+  { db, pattern, type, cursor }: KeyListQuery,
+): Promise<Keys> {
   // Unlike SCAN, TORC.SCAN covers the whole ring with any `--key-scope`.
   const command = rights.allows('torc.scan') ? 'TORC.SCAN' : 'SCAN';
   const filter = ['MATCH', parseOptionallyQuotedBytes(pattern), ...(type === null ? [] : ['TYPE', type])];
@@ -50,13 +87,7 @@ export async function scanPageOfKeys(
     next = formatBytesQuotedIfNeeded(after);
     if (next === '0') break;
   }
-  const facts = await factsOf(
-    caller,
-    rights,
-    db,
-    keys.sort((a, b) => Buffer.compare(a, b)),
-  );
-  return { keys: facts.filter((one) => one.type !== 'none'), cursor: next === '0' ? null : next };
+  return { keys: keys.sort((a, b) => Buffer.compare(a, b)), cursor: next === '0' ? null : next };
 }
 
 export async function readPageOfKeyValue(

@@ -24,7 +24,12 @@ const cursor = z
   .nullable();
 const KEY_NAME = z.object({ db, key: z.string() });
 const VALUE_QUERY = z.object({ db, key: z.string(), cursor });
-const KEY_QUERY = z.object({ db, pattern: z.string(), type: z.enum(KEY_TYPES).nullable(), cursor });
+const KEY_QUERY = z.object({
+  db,
+  pattern: z.string(),
+  type: z.enum(KEY_TYPES).nullable(),
+  cursor: z.string().nullable(),
+});
 
 export function addStatusPageRoutes(app: HttpApp, { info, closing }: HttpContext): void {
   const files = new PageFiles();
@@ -59,7 +64,10 @@ export function addStatusPageRoutes(app: HttpApp, { info, closing }: HttpContext
       return jsonResponse(JSON.stringify(await answer(caller, rights, body)));
     });
   };
-  query('/page/keys', KEY_QUERY, scanPageOfKeys);
+  query('/page/keys', KEY_QUERY, (caller, rights, body) => {
+    const index = info.node.engine.parts.keyIndex.status().find((one) => one.db === body.db);
+    return scanPageOfKeys(caller, rights, body, index?.state === 'complete');
+  });
   query('/page/value', VALUE_QUERY, readPageOfKeyValue);
   query('/page/replicas', KEY_NAME, async (caller, _, { db, key }) => {
     const lines = (await caller.run(['TORC.EXPLAIN', parseOptionallyQuotedBytes(key)], { db })) as Uint8Array[];

@@ -1,0 +1,234 @@
+/** Lists the keys of a prefix in byte order, with `TORC.RANGE`. */
+import { compareBytes, concatBytes, readU32 } from '@torc/base/bytes';
+import { crc32c } from '@torc/base/crc32c';
+import { CALL_OPTIONS, type CallOptions } from './call.ts';
+import { TorcError } from './errors.ts';
+import type { KnownOptions } from './options.ts';
+import type { ScriptValue } from './script-value.ts';
+import type { StoreCalls } from './store-calls.ts';
+import { type Bound, BOUNDS_OPTIONS, type Bounds, parseBounds } from './views/bounds.ts';
+import { countWord } from './views/command-words.ts';
+import { bytesIn, listIn } from './views/replies.ts';
+
+/** The options that listings in key order share. The timeout applies to each page. */
+export interface ListingOptions extends CallOptions {
+  /** Starts at the highest key. Default: `false`. */
+  readonly reverse?: boolean | undefined;
+  /** The maximum number of items. Default: all. */
+  readonly limit?: number | undefined;
+  /** Continues after the items of an earlier listing with the same prefix and direction, whose `cursor` this is. */
+  readonly cursor?: string | undefined;
+}
+
+export const LISTING_OPTIONS: KnownOptions<ListingOptions & Bounds & { readonly prefix?: string }> = {
+  prefix: 'other',
+  reverse: 'boolean',
+  limit: 'other',
+  cursor: 'other',
+  ...BOUNDS_OPTIONS,
+  ...CALL_OPTIONS,
+};
+
+/** Items in the order of their keys. It can be iterated once, and is not a snapshot. */
+export interface Listing<T> extends AsyncGenerator<T, void, undefined> {
+  /**
+   * Continues after the last item that was yielded. It can go into a URL, and reveals that item's key. It is
+   * `undefined` once the range has no further keys.
+   */
+  readonly cursor: string | undefined;
+  /** Returns the remaining items. */
+  toArray(): Promise<T[]>;
+}
+
+export interface KeyRangeRequest<Name> {
+  readonly prefix: Uint8Array;
+  readonly type?: string | undefined;
+  readonly options: ListingOptions & Bounds<Name>;
+  /** Returns the whole key that a bound stands for. */
+  keyOf(bound: Name): Uint8Array;
+}
+
+/** Yields the items of some keys, each with its key. It may skip keys. */
+export type ItemFetcher<T> = (keys: readonly Uint8Array[]) => AsyncIterable<KeyedItem<T>> | Iterable<KeyedItem<T>>;
+
+type KeyedItem<T> = readonly [key: Uint8Array, item: T];
+
+/** Published in `docs/reference/limits.md`. */
+const PAGE_KEYS = 1000;
+
+/** Each attempt waits for about three seconds. */
+const MAX_ATTEMPTS_WITHOUT_PROGRESS = 20;
+export const INDEX_PROGRESS: RegExp = /the key index of .* is being built \(\d+ %\)/;
+
+const CHECK_BYTES = 4;
+
+type KeyBound = Bound<Uint8Array> | undefined;
+
+export class KeyRange {
+  readonly #calls: StoreCalls;
+  readonly #prefix: Uint8Array;
+  readonly #type: readonly string[];
+  readonly #options: ListingOptions;
+  readonly #isReverse: boolean;
+  #lower: KeyBound;
+  #upper: KeyBound;
+  /** Whether the range has no keys beyond the pages that have been read. */
+  isAtEnd = false;
+
+  /** Throws `invalid` for crossed bounds, and for the cursor of another listing. */
+  static of<Name>(calls: StoreCalls, request: KeyRangeRequest<Name>): KeyRange {
+    const { prefix, type, options } = request;
+    const range = new KeyRange(calls, prefix, type, options);
+    const [lower, upper] = parseBounds(options, { parse: (bound) => request.keyOf(bound), compare });
+    range.#narrow(lower, upper);
+    if (options.cursor !== undefined) range.#pass(range.#keyOfCursor(options.cursor));
+    return range;
+  }
+
+  private constructor(calls: StoreCalls, prefix: Uint8Array, type: string | undefined, options: ListingOptions) {
+    this.#calls = calls;
+    this.#prefix = prefix;
+    this.#type = type === undefined ? [] : ['TYPE', type];
+    this.#options = options;
+    this.#isReverse = options.reverse === true;
+  }
+
+  /**
+   * Returns at most `count` keys. The page may be empty before the end. With `waitsForIndex`, it waits for as long as
+   * the nodes make progress with their index.
+   */
+  async nextPage(count: number = PAGE_KEYS, waitsForIndex = true): Promise<readonly Uint8Array[]> {
+    if (this.isAtEnd) return [];
+    const words = [
+      'TORC.RANGE',
+      this.#prefix,
+      ...boundWords('MIN', this.#lower),
+      ...boundWords('MAX', this.#upper),
+      ...(this.#isReverse ? ['REV'] : []),
+      ...this.#type,
+      'COUNT',
+      String(Math.min(count, PAGE_KEYS)),
+    ];
+    const [next, keys] = listIn(await this.#send(words, waitsForIndex && this.#options.timeoutMs === undefined));
+    const bound = bytesIn(next);
+    if (bound === undefined) this.isAtEnd = true;
+    else this.#pass(Uint8Array.from(bound.subarray(1)));
+    return listIn(keys).map((key) => bytesIn(key) as Uint8Array);
+  }
+
+  /** The check ties the cursor to its prefix and direction. It is no protection against forgery, which gains nothing. */
+  cursorAfter(key: Uint8Array): string {
+    const check = Buffer.alloc(CHECK_BYTES);
+    check.writeUInt32LE(this.#checkOf(key));
+    return Buffer.concat([check, key.subarray(this.#prefix.length)]).toString('base64url');
+  }
+
+  #keyOfCursor(cursor: string): Uint8Array {
+    const bytes = typeof cursor === 'string' ? Buffer.from(cursor, 'base64url') : Buffer.alloc(0);
+    const key = concatBytes([this.#prefix, bytes.subarray(CHECK_BYTES)]);
+    if (bytes.length >= CHECK_BYTES && readU32(bytes, 0) === this.#checkOf(key)) return key;
+    throw new TorcError('invalid', 'the cursor is damaged, or comes from a listing with another prefix or direction');
+  }
+
+  #checkOf(key: Uint8Array): number {
+    return crc32c(key, 0, key.length, 2 * this.#prefix.length + Number(this.#isReverse)) >>> 0;
+  }
+
+  async #send(words: readonly (string | Uint8Array)[], waitsForIndex: boolean): Promise<ScriptValue> {
+    for (let [progress, attempts] = ['', 0]; ; attempts += 1) {
+      try {
+        return await this.#calls.sendToAnyNode(words, this.#options);
+      } catch (error) {
+        if (!waitsForIndex || !(error instanceof TorcError) || !INDEX_PROGRESS.test(error.message)) throw error;
+        if (error.message !== progress) [progress, attempts] = [error.message, 0];
+        if (attempts >= MAX_ATTEMPTS_WITHOUT_PROGRESS) throw error;
+      }
+    }
+  }
+
+  #pass(key: Uint8Array): void {
+    const bound = { value: key, isExclusive: true };
+    if (this.#isReverse) this.#narrow(undefined, bound);
+    else this.#narrow(bound, undefined);
+  }
+
+  /** The command takes only bounds within the prefix. Any other bound excludes either nothing or everything. */
+  #narrow(lower: KeyBound, upper: KeyBound): void {
+    const sideOf = (bound: KeyBound): number | undefined =>
+      bound && compare(bound.value.subarray(0, this.#prefix.length), this.#prefix);
+    if (sideOf(lower) === 0) this.#lower = tighter(this.#lower, lower, 1);
+    if (sideOf(upper) === 0) this.#upper = tighter(this.#upper, upper, -1);
+    const isCrossed = this.#lower && this.#upper && compare(this.#lower.value, this.#upper.value) > 0;
+    if ((sideOf(lower) ?? 0) > 0 || (sideOf(upper) ?? 0) < 0 || isCrossed === true) this.isAtEnd = true;
+  }
+}
+
+/** An invalid option makes the first step of the listing fail, like any other error. */
+export function listingOf<T, Name>(
+  begin: () => { readonly calls: StoreCalls; readonly request: KeyRangeRequest<Name>; readonly fetch: ItemFetcher<T> },
+  firstCursor: string | undefined,
+): Listing<T> {
+  let cursor = (): string | undefined => firstCursor;
+  async function* items(): AsyncGenerator<T, void, undefined> {
+    const { calls, request, fetch } = begin();
+    const { limit } = request.options;
+    if (limit === 0) throw new TorcError('invalid', 'the limit must be at least 1');
+    const range = KeyRange.of(calls, request);
+    let left = limit === undefined ? Infinity : Number(countWord('limit', limit));
+    // One more key than needed shows whether there is a further page.
+    for (let keys: readonly Uint8Array[] = []; keys.length > 0 || !range.isAtEnd; ) {
+      if (keys.length === 0) keys = await range.nextPage(left + 1);
+      if (left === 0 && keys.length > 0) return;
+      const wanted = keys.slice(0, left);
+      keys = keys.slice(wanted.length);
+      for await (const [key, item] of fetch(wanted)) {
+        cursor = () => range.cursorAfter(key);
+        left -= 1;
+        yield item;
+      }
+    }
+    cursor = () => undefined;
+  }
+  const listing = items();
+  const toArray = async (): Promise<T[]> => {
+    const all: T[] = [];
+    for await (const item of listing) all.push(item);
+    return all;
+  };
+  return Object.defineProperties(listing, {
+    cursor: { get: () => cursor() },
+    toArray: { value: toArray },
+  }) as Listing<T>;
+}
+
+/** Yields pages of the keys that hold strings: in order if the nodes can list them so, and otherwise from a scan. */
+export async function* pagesOfStrings(
+  calls: StoreCalls,
+  prefix: Uint8Array,
+  options: CallOptions,
+): AsyncGenerator<readonly Uint8Array[], void, undefined> {
+  const range = KeyRange.of(calls, { prefix, type: 'string', options, keyOf: (key: Uint8Array) => key });
+  const refused = (error: unknown): undefined => {
+    if (!(error instanceof TorcError) || error.code === 'closed' || error.code === 'aborted') throw error;
+  };
+  // Without a prefix, an index would save nothing.
+  const first = prefix.length === 0 ? undefined : await range.nextPage(PAGE_KEYS, false).catch(refused);
+  if (first === undefined) return yield* calls.pages(prefix, options, 'string');
+  yield first;
+  while (!range.isAtEnd) yield await range.nextPage();
+}
+
+function boundWords(name: string, bound: KeyBound): (string | Uint8Array)[] {
+  return bound === undefined ? [] : [name, concatBytes([Buffer.from(bound.isExclusive ? '(' : '['), bound.value])];
+}
+
+/** `sign` is 1 for lower bounds, and -1 for upper ones. */
+function tighter(old: KeyBound, added: KeyBound, sign: number): KeyBound {
+  if (old === undefined || added === undefined) return old ?? added;
+  const order = sign * compare(added.value, old.value);
+  return order > 0 || (order === 0 && added.isExclusive) ? added : old;
+}
+
+function compare(a: Uint8Array, b: Uint8Array): number {
+  return compareBytes(a, 0, a.length, b, 0, b.length);
+}

@@ -1,0 +1,123 @@
+/** Reads keys in name order, on a standalone node and on a ring (`docs/internals/key-index.md`). */
+import type { ValueType } from '@torc/base/record/value-type';
+import {
+  NAME_PAGE_ENTRIES,
+  type NamePage,
+  namePageCollector,
+  type NameVisitor,
+  type NameWalkFailure,
+} from '@torc/node/store/name-walk';
+import { type RejectedOutcome, rejectedOutcome } from '@torc/ring/outcome';
+import { type NameRange, nameRangeAfter, nameRangeOfPrefix } from '@torc/storage/key-index/name-range';
+import type { Call } from '../call.ts';
+import { scanConsistencyLevelOf } from '../routing/levels.ts';
+import { positionsOfPrefix } from './pattern-positions.ts';
+import { interruptionOfWalk, MAX_WALK_MS, PAGE_KEYS } from './walk.ts';
+
+/** The time for which a standalone node waits for its index. A ring uses the deadline of its commands. */
+const INDEX_WAIT_MS = 3000;
+
+/** SCAN returns a whole prefix at once if it has at most this many pages, keys and bytes. */
+const WHOLE_PREFIX = { pages: 8, keys: 10_000, bytes: 1024 * 1024 };
+
+const REJECTION_CODES: Readonly<Record<NameWalkFailure['failure'], RejectedOutcome['code']>> = {
+  'no-index': 'unsupported',
+  building: 'unavailable',
+  'disk-full': 'disk-full',
+  refused: 'unavailable',
+};
+
+export interface PrefixListing {
+  readonly prefix: Uint8Array;
+  readonly type?: ValueType | undefined;
+  /** Selects the positions that a ring lists. Default: all. */
+  readonly isWanted?: ((position: number) => boolean) | undefined;
+}
+
+export interface NamePageOptions extends PrefixListing {
+  /** It must lie within the prefix. */
+  readonly range: NameRange;
+  readonly count: number;
+  /** Without this, a page that needs a missing index is rejected as `unsupported`. */
+  readonly startsIndex: boolean;
+}
+
+export async function readNamePage(call: Call, options: NamePageOptions): Promise<NamePage | RejectedOutcome> {
+  const { db, node, ringHost } = call;
+  const { prefix, range, count, type, isWanted, startsIndex } = options;
+  const positions = positionsOfPrefix(prefix);
+  if (ringHost !== undefined) {
+    const level = scanConsistencyLevelOf(call);
+    return ringHost.ring.names({ bucket: db, ...positions, level, range, count, type, isWanted, startsIndex });
+  }
+  const keys: Uint8Array[] = [];
+  const indexWaitMs = startsIndex ? INDEX_WAIT_MS : undefined;
+  const walk = { db, positions: [positions], range, type, indexWaitMs, maxEntries: NAME_PAGE_ENTRIES };
+  const end = await node.names(walk, namePageCollector(keys, count));
+  return 'failure' in end ? rejectedOutcome(REJECTION_CODES[end.failure], end.text) : { keys, last: end.last };
+}
+
+/**
+ * Whether KEYS and SCAN should try name order for a prefix. They start no index. A standalone node already scans a hash
+ * tag in that order.
+ */
+export function prefersNameOrder({ db, node, ringHost }: Call, prefix: Uint8Array): boolean {
+  const { from, to } = positionsOfPrefix(prefix);
+  if (from === to) return ringHost !== undefined;
+  if (prefix.length === 0 || prefix.length > node.limits.keyBytes) return false;
+  if (node.engine.parts.keyIndex.has(db)) return true;
+  node.unindexedScans.note(db);
+  return false;
+}
+
+/**
+ * Visits all keys of a prefix, until `visit` returns true. A standalone node reads them from one snapshot. After a
+ * rejection as `unsupported`, the caller must start again with a scan.
+ */
+export async function forEachKeyOfPrefix(
+  call: Call,
+  listing: PrefixListing,
+  visit: NameVisitor,
+): Promise<RejectedOutcome | undefined> {
+  const { db, node, ringHost } = call;
+  let range = nameRangeOfPrefix(listing.prefix);
+  if (ringHost === undefined) {
+    const end = await node.names(
+      { db, positions: [positionsOfPrefix(listing.prefix)], range, maxEntries: Infinity },
+      visit,
+    );
+    return 'failure' in end ? rejectedOutcome(REJECTION_CODES[end.failure], end.text) : undefined;
+  }
+  for (const endMs = ringHost.ring.monotonicMs() + MAX_WALK_MS; ; ) {
+    const page =
+      interruptionOfWalk(call, ringHost.ring, endMs) ??
+      (await readNamePage(call, { ...listing, range, count: 4 * PAGE_KEYS, startsIndex: false }));
+    if ('outcome' in page) return page;
+    if (page.keys.some(visit) || page.last === undefined) return undefined;
+    range = nameRangeAfter(range, page.last);
+  }
+}
+
+/** Resolves to all keys of a prefix, or to `undefined` if they are too many for one reply of SCAN, or need a scan. */
+export async function readWholePrefix(
+  call: Call,
+  listing: PrefixListing,
+): Promise<readonly Uint8Array[] | RejectedOutcome | undefined> {
+  let range = nameRangeOfPrefix(listing.prefix);
+  let keys: readonly Uint8Array[] = [];
+  for (let pages = 0, bytes = 0; pages < WHOLE_PREFIX.pages && keys.length < WHOLE_PREFIX.keys; pages += 1) {
+    const page = await readNamePage(call, {
+      ...listing,
+      range,
+      count: WHOLE_PREFIX.keys - keys.length,
+      startsIndex: false,
+    });
+    if ('outcome' in page) return page.code === 'unsupported' ? undefined : page;
+    keys = keys.concat(page.keys);
+    for (const key of page.keys) bytes += key.length;
+    if (bytes > WHOLE_PREFIX.bytes) return undefined;
+    if (page.last === undefined) return keys;
+    range = nameRangeAfter(range, page.last);
+  }
+  return undefined;
+}

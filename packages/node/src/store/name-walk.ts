@@ -1,0 +1,185 @@
+/**
+ * Visits a database's live keys in name order (`docs/internals/key-index.md`), yielding to the event loop periodically.
+ * Keys of more than one position need the database's index, for which a walk can wait.
+ */
+import { DamageError } from '@torc/base/errors';
+import type { Clock } from '@torc/base/ports/clock';
+import { siblingCount, winningSiblingIsTombstone, winningSiblingType } from '@torc/base/record/encoded-record';
+import { type ValueType, visibleTypeOf } from '@torc/base/record/value-type';
+import { CURSOR_AT_END, CURSOR_NEEDS_DISK_READ } from '@torc/storage/cursor';
+import type { Engine } from '@torc/storage/engine';
+import type { EngineKey } from '@torc/storage/key';
+import { NameCursor } from '@torc/storage/key-index/name-cursor';
+import { type NameRange, nameRangeAfter, type NameScope, solePositionOf } from '@torc/storage/key-index/name-range';
+import type { Snapshot } from '@torc/storage/read/snapshot';
+import { successorKey } from '@torc/storage/sstable/separators';
+import { sleep } from '../time/sleep.ts';
+import type { KeyLocks } from './key-locks.ts';
+import { RecordWalk } from './record-walk.ts';
+
+/** A page ends after this many entries, live or not, or after this many bytes of keys. */
+export const NAME_PAGE_ENTRIES = 16_384;
+export const NAME_PAGE_BYTES: number = 1024 * 1024;
+
+/** The work between yields to the event loop, in entries. A name counts as another for each `ENTRY_BYTES`. */
+const PAUSE_EVERY = 512;
+const ENTRY_BYTES = 256;
+
+const INDEX_POLL_MS = 10;
+
+export interface NameWalkHost {
+  readonly engine: Engine;
+  readonly clock: Clock;
+  readonly keyLocks: Pick<KeyLocks, 'barrierOf'>;
+  /** Whether the version in a record's header is neither deleted nor expired. */
+  isWinnerLive(header: Uint8Array): boolean;
+  isLive(walk: RecordWalk): boolean;
+  /** Throws if the node is stopping. */
+  requireRunning(): void;
+}
+
+export interface NameWalkOptions extends NameScope {
+  readonly range: NameRange;
+  readonly type?: ValueType | undefined;
+  /** If set, the walk starts the index if it needs one, and waits for it this long. */
+  readonly indexWaitMs?: number | undefined;
+  /** The walk ends after this many entries, live or not. */
+  readonly maxEntries: number;
+  /** Called in the turn of each snapshot. The walk fails unless it returns true. */
+  readonly mayRead?: () => boolean;
+  readonly onExpired?: ((key: EngineKey) => void) | undefined;
+}
+
+/** Receives a copy of each key, and returns true to end the walk. */
+export type NameVisitor = (name: Uint8Array) => boolean;
+
+export interface NameWalkEnd {
+  /** The last name that was examined, which need not exist. It is undefined if the range has no further names. */
+  readonly last: Uint8Array | undefined;
+}
+
+export interface NameWalkFailure {
+  /** `refused` means that `mayRead` returned false. */
+  readonly failure: 'no-index' | 'building' | 'disk-full' | 'refused';
+  readonly text: string;
+}
+
+export interface NamePage extends NameWalkEnd {
+  readonly keys: readonly Uint8Array[];
+}
+
+/** Returns a visitor that adds one page of keys to `keys`. */
+export function namePageCollector(keys: Uint8Array[], maxKeys: number): NameVisitor {
+  let bytes = 0;
+  return (name) => keys.push(name) >= maxKeys || (bytes += name.length) >= NAME_PAGE_BYTES;
+}
+
+/** Throws a `DamageError` if a table cannot be read. An unreadable name file is replaced, and the walk continues. */
+export async function walkNames(
+  host: NameWalkHost,
+  options: NameWalkOptions,
+  visit: NameVisitor,
+): Promise<NameWalkEnd | NameWalkFailure> {
+  const { clock, engine, keyLocks } = host;
+  const { db, indexWaitMs } = options;
+  const untilMs = clock.monotonicMs() + (indexWaitMs ?? 0);
+  let { range } = options;
+  const visitOnce: NameVisitor = (name) => {
+    range = nameRangeAfter(range, name);
+    return visit(name);
+  };
+  if (indexWaitMs !== undefined && solePositionOf(options) === undefined) engine.parts.keyIndex.start(db);
+  for (;;) {
+    for (let flush; (flush = keyLocks.barrierOf(db)) !== undefined; ) await flush.waited;
+    host.requireRunning();
+    const failure = indexFailureOf(engine, options);
+    const end = failure === undefined ? await walkSnapshot(host, { ...options, range }, visitOnce) : undefined;
+    if (end !== undefined) return end;
+    if (failure !== undefined && (failure.failure !== 'building' || clock.monotonicMs() >= untilMs)) return failure;
+    await sleep(clock, INDEX_POLL_MS);
+  }
+}
+
+function indexFailureOf({ parts: { keyIndex } }: Engine, options: NameWalkOptions): NameWalkFailure | undefined {
+  const { db } = options;
+  const mayWait = options.indexWaitMs !== undefined;
+  try {
+    if (solePositionOf(options) !== undefined || keyIndex.isComplete(options)) return undefined;
+  } catch (error) {
+    if (mayWait || !(error instanceof DamageError)) throw error;
+  }
+  const status = mayWait ? keyIndex.status().find((one) => one.db === db) : undefined;
+  if (status === undefined) {
+    const why = keyIndex.isAllowed ? 'without a complete key index' : 'while the key index is set to none';
+    return { failure: 'no-index', text: `listing in order is not supported ${why}: scan, or use a hash tag` };
+  }
+  if (status.state === 'disk-full')
+    return { failure: 'disk-full', text: 'the disk has no room for the key index: use SCAN, or free some space' };
+  const percent = Math.floor(100 * status.progress);
+  return { failure: 'building', text: `the key index of database ${db} is being built (${percent} %): try again` };
+}
+
+/** Resolves to `undefined` if a name file was lost. The snapshot is taken before this returns. */
+async function walkSnapshot(
+  host: NameWalkHost,
+  options: NameWalkOptions,
+  visit: NameVisitor,
+): Promise<NameWalkEnd | NameWalkFailure | undefined> {
+  const snapshot = host.engine.snapshots.take();
+  const cursor = NameCursor.open(host.engine.parts, snapshot, options, options.range);
+  try {
+    if (options.mayRead?.() === false) return { failure: 'refused', text: 'this node cannot serve the partition' };
+    return cursor && (await walkCursor(host, { snapshot, cursor }, options, visit));
+  } catch (error) {
+    if (cursor?.discardUnreadableFile(error) !== true) throw error;
+    return undefined;
+  } finally {
+    cursor?.close();
+    snapshot.close();
+  }
+}
+
+async function walkCursor(
+  host: NameWalkHost,
+  { snapshot, cursor }: { readonly snapshot: Snapshot; readonly cursor: NameCursor },
+  { type, maxEntries, onExpired }: NameWalkOptions,
+  visit: NameVisitor,
+): Promise<NameWalkEnd> {
+  const { key, header } = cursor;
+  let last: Uint8Array | undefined;
+  for (let nameBytes = 0, pausedAt = 0; ; ) {
+    const code = cursor.next();
+    if (code === CURSOR_NEEDS_DISK_READ) {
+      await host.engine.provide(cursor);
+      host.requireRunning();
+      continue;
+    }
+    // One more step than needed saves most listings an empty last page.
+    if (code === CURSOR_AT_END || last !== undefined) return { last: code === CURSOR_AT_END ? undefined : last };
+    let isFull = cursor.entries >= maxEntries;
+    if (type === undefined || type === visibleTypeOf(winningSiblingType(header, 0))) {
+      const isLive =
+        host.isWinnerLive(header) || (siblingCount(header, 0) > 1 && (await hasLiveSibling(host, snapshot, key)));
+      if (isLive) isFull = visit(key.bytes.slice(key.start, key.end)) || isFull;
+      else if (!winningSiblingIsTombstone(header, 0)) onExpired?.(key);
+    }
+    if (isFull) last = key.bytes.slice(key.start, key.end);
+    nameBytes += key.end;
+    const work = cursor.entries + nameBytes / ENTRY_BYTES;
+    if (work - pausedAt < PAUSE_EVERY) continue;
+    pausedAt = work;
+    await host.engine.pause();
+    host.requireRunning();
+  }
+}
+
+async function hasLiveSibling(host: NameWalkHost, snapshot: Snapshot, key: EngineKey): Promise<boolean> {
+  const from = key.bytes.slice(0, key.end);
+  const walk = new RecordWalk(
+    host.engine,
+    snapshot,
+    { from, to: successorKey(from) },
+    host.engine.parts.blocks.keysOnly,
+  );
+  return (await walk.begin()) && host.isLive(walk);
+}

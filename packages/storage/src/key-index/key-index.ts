@@ -1,0 +1,311 @@
+/**
+ * Keeps a name file for each table of each database that has an index (`docs/internals/key-index.md`). Flushes and
+ * merges have the files of their tables written before the manifest edit. All other tables get theirs in the
+ * background, one at a time.
+ *
+ * 1. A file has every entry that its table has outside its holes, tombstones included.
+ * 2. The files are derived data. Their failure never fails a write, a flush, a merge or a start.
+ * 3. A file is deleted when its table is closed, and all are deleted when the disk is full.
+ * 4. After a start, a database has an index if it has a file, or if the setting names it.
+ */
+import { DamageError, DiskError } from '@torc/base/errors';
+import type { Timer } from '@torc/base/ports/clock';
+import type { Compressor } from '@torc/base/ports/compressor';
+import { RECORD_HEADER_BYTES } from '@torc/base/record/codec';
+import { type BackgroundContext, isStorageFailure, tableSettingsOf } from '../background/background-context.ts';
+import type { Compactor } from '../background/compactor.ts';
+import { freeDiskBytes } from '../background/space-budget.ts';
+import type { BlockCache } from '../cache/block-cache.ts';
+import type { NameFileJob } from '../jobs/job-codec.ts';
+import { keyRangeOfBucket } from '../key.ts';
+import type { ManifestTable } from '../manifest/edit.ts';
+import type { BlockStore } from '../read/block-store.ts';
+import { removeIfPossible } from '../remove-files.ts';
+import { nameFileIdOf, openNameFile } from '../sstable/name-file.ts';
+import { nameFileName, nameFilesIn, tableName } from '../sstable/names.ts';
+import type { TableFileId } from '../sstable/table-format.ts';
+import type { TableMeta } from '../sstable/table-meta.ts';
+import { overlapsKeyInterval } from '../version/key-ranges.ts';
+import { type LiveTable, sumTableMeta } from '../version/version.ts';
+import { NameFileHandle } from './name-file-handle.ts';
+import { type NameScope, tableFilterOf } from './name-range.ts';
+
+const RETRY_MS = 1000;
+
+/** The memory for one job's sort. The budget reserves it twice, for a flush and for one other job. */
+const MAX_SORT_BYTES: number = 64 * 1024 * 1024;
+const SORT_MEMORY_SHARE = 1 / 16;
+
+export interface KeyIndexDeps {
+  readonly compressor: Compressor;
+  readonly cache: BlockCache;
+  readonly blocks: Pick<BlockStore, 'onDamage'>;
+  readonly compactor: Pick<Compactor, 'paced'>;
+}
+
+export interface KeyIndexStatus {
+  readonly db: number;
+  readonly state: 'complete' | 'building' | 'disk-full' | 'damaged';
+  readonly sizeBytes: number;
+  /** The part of the tables' entries whose files exist, from 0 to 1. */
+  readonly progress: number;
+}
+
+/** The files of one database, by table number. */
+class DatabaseIndex {
+  readonly db: number;
+  readonly files = new Map<number, NameFileHandle>();
+  /** The tables that could not be read. Each is tried again when its holes or marks of damage have changed. */
+  readonly damage = new WeakMap<ManifestTable, DamageError>();
+  readonly covers: (meta: TableMeta) => boolean;
+
+  constructor(db: number) {
+    const range = keyRangeOfBucket(db);
+    this.db = db;
+    this.covers = ({ firstKey, lastKey }) => overlapsKeyInterval(range, firstKey, lastKey);
+  }
+}
+
+export class KeyIndex {
+  /** Called when `pinnedBytes` has grown. */
+  onGrown: () => void = () => {};
+  readonly #context: BackgroundContext;
+  readonly #deps: KeyIndexDeps;
+  readonly #sortBytes: number;
+  readonly #databases = new Map<number, DatabaseIndex>();
+  /** The last job that is not a flush's. Such jobs run one at a time, which bounds their memory. */
+  #lastJob: Promise<unknown> = Promise.resolve();
+  #running: Promise<void> | undefined;
+  #retry: Timer | undefined;
+
+  constructor(context: BackgroundContext, deps: KeyIndexDeps) {
+    this.#context = context;
+    this.#deps = deps;
+    this.#sortBytes = Math.min(MAX_SORT_BYTES, Math.floor(context.options.memoryBytes * SORT_MEMORY_SHARE));
+  }
+
+  get isAllowed(): boolean {
+    return this.#context.options.keyIndex !== 'none';
+  }
+
+  get sizeBytes(): number {
+    return this.#sum(({ file }) => file.meta.fileBytes);
+  }
+
+  get pinnedBytes(): number {
+    return this.#databases.size === 0 ? 0 : 2 * this.#sortBytes + this.#sum(({ file }) => file.pinnedBytes);
+  }
+
+  has(db: number): boolean {
+    return this.#databases.has(db);
+  }
+
+  /** Opens the existing files. */
+  loadAtStartup(): void {
+    const { disk, options, versionSet } = this.#context;
+    for (const db of typeof options.keyIndex === 'object' ? options.keyIndex : []) this.#indexOf(db);
+    for (const place of nameFilesIn(disk.list(''))) {
+      const table = versionSet.table(place.table);
+      const index = table !== undefined && this.isAllowed ? this.#indexOf(place.db) : undefined;
+      // A salvage may lose the manifest edit that made a hole, whose entries the file would then lack.
+      const isOpen = table && index && !options.salvage && this.#tryOpen(index, nameFileIdOf(table, place.db));
+      if (isOpen !== true) removeIfPossible(disk, [nameFileName(place)]);
+    }
+  }
+
+  /** Gives a database an index, unless the setting forbids that. */
+  start(db: number): void {
+    if (this.has(db) || !this.isAllowed) return;
+    this.#indexOf(db);
+    this.onGrown();
+    this.wake();
+  }
+
+  /** Returns the file of a table, which the caller must retain to use it beyond this turn. */
+  fileOf(db: number, table: number): NameFileHandle | undefined {
+    return this.#databases.get(db)?.files.get(table);
+  }
+
+  /** Whether the scope's tables have their files. Throws a `DamageError` if one of them cannot get its file. */
+  isComplete(scope: NameScope): boolean {
+    const index = this.#databases.get(scope.db);
+    const lacking = index === undefined ? [] : this.#lackingTables(index);
+    if (index === undefined || lacking.length === 0) return index !== undefined;
+    // Marking damage changes a table without waking the background work.
+    this.wake();
+    const isNeeded = tableFilterOf(scope);
+    const needed = lacking.filter(({ placed }) => isNeeded(placed.meta));
+    for (const { placed } of needed) if (index.damage.has(placed)) throw index.damage.get(placed) as DamageError;
+    return needed.length === 0;
+  }
+
+  status(): KeyIndexStatus[] {
+    return [...this.#databases.values()].map((index) => this.#statusOf(index)).sort((a, b) => a.db - b.db);
+  }
+
+  /** Writes the files of tables that are about to enter the manifest. A storage failure is left to the next attempt. */
+  async addTables(metas: readonly TableMeta[], pace: NameFileJob['pace']): Promise<void> {
+    for (const index of this.#databases.values())
+      for (const meta of metas.filter(index.covers)) await this.#build(index, { meta, holes: [] }, pace);
+  }
+
+  onTableClosed(table: number): void {
+    for (const index of this.#databases.values()) this.#delete(index, [table]);
+  }
+
+  onDiskFull(): void {
+    for (const index of this.#databases.values()) this.#delete(index, [...index.files.keys()]);
+    this.wake();
+  }
+
+  /** Replaces a file that a reader could not read. */
+  discard(db: number, handle: NameFileHandle): void {
+    const index = this.#databases.get(db);
+    const table = handle.file.meta.number;
+    if (index?.files.get(table) !== handle) return;
+    this.#context.probe.reached('name-file-replaced');
+    // The file stays until the job overwrites it, so that a restart meanwhile still finds the index.
+    index.files.delete(table);
+    handle.release();
+    this.wake();
+  }
+
+  /** Starts building the missing files. Call this when the tables have changed. */
+  wake(): void {
+    if (this.#running !== undefined || this.#retry !== undefined || this.#context.isClosed()) return;
+    for (const index of this.#databases.values()) {
+      const live = this.#lackingTables(index).find(({ placed }) => !index.damage.has(placed));
+      if (live === undefined) continue;
+      this.#running = this.#buildInBackground(index, live)
+        .finally(() => {
+          this.#running = undefined;
+        })
+        .then(() => this.wake());
+      return this.#context.inBackground(this.#running);
+    }
+  }
+
+  /** Call this after all jobs have been aborted, and flushes and merges have ended. */
+  async close(): Promise<void> {
+    await this.#running;
+    this.#retry?.cancel();
+    for (const { files } of this.#databases.values()) for (const handle of files.values()) handle.release();
+    this.#databases.clear();
+  }
+
+  async #buildInBackground(index: DatabaseIndex, live: LiveTable): Promise<void> {
+    const { clock, versionSet } = this.#context;
+    const pinned = versionSet.pinTable(live);
+    try {
+      const failure = await this.#deps.compactor.paced(() => this.#build(index, live.placed, 'compaction'));
+      if (failure instanceof DamageError && failure.path === tableName(live.table.number)) {
+        index.damage.set(live.placed, failure);
+        this.#deps.blocks.onDamage?.(failure);
+      } else if (failure !== undefined) {
+        this.#retry = clock.setTimer(RETRY_MS, () => {
+          this.#retry = undefined;
+          this.wake();
+        });
+      }
+    } finally {
+      pinned.unpin();
+    }
+  }
+
+  /** Resolves to the storage failure, if there was one. */
+  async #build(
+    index: DatabaseIndex,
+    { meta, holes }: Pick<ManifestTable, 'meta' | 'holes'>,
+    pace: NameFileJob['pace'],
+  ): Promise<Error | undefined> {
+    const { control, isFull, probe } = this.#context;
+    const settings = tableSettingsOf(this.#context, false);
+    const job: NameFileJob = { table: meta.number, db: index.db, holes, pace, settings, sortBytes: this.#sortBytes };
+    const noRoom = (): DiskError => new DiskError('full', nameFileName(job), 'there is no room for the key index');
+    const run = async (): Promise<void> => {
+      if (!this.#hasRoomFor(meta)) throw noRoom();
+      const id = await control.run<TableFileId>('names', job);
+      if (!isFull()) return this.#open(index, id);
+      this.#delete(index, [meta.number]);
+      throw noRoom();
+    };
+    try {
+      const done = pace === 'flush' ? run() : this.#lastJob.then(run);
+      if (pace !== 'flush') this.#lastJob = Promise.allSettled([done]);
+      await done;
+    } catch (error) {
+      if (!isStorageFailure(error)) throw error;
+      return error;
+    }
+    probe.reached('name-file-built');
+    this.onGrown();
+    return undefined;
+  }
+
+  #hasRoomFor({ keyBytes, entries }: TableMeta): boolean {
+    const { disk, isFull, memtables, options } = this.#context;
+    const neededBytes = keyBytes + entries * RECORD_HEADER_BYTES + memtables.usedBytes + options.segmentBytes;
+    return !isFull() && freeDiskBytes(disk) >= neededBytes;
+  }
+
+  #open(index: DatabaseIndex, id: TableFileId): void {
+    const { control, disk } = this.#context;
+    const file = openNameFile({ disk, compressor: this.#deps.compressor }, id, control.takeNumber());
+    index.files.set(id.number, new NameFileHandle(file, this.#deps.cache));
+  }
+
+  #tryOpen(index: DatabaseIndex, id: TableFileId): boolean {
+    try {
+      this.#open(index, id);
+      return true;
+    } catch (error) {
+      if (!isStorageFailure(error)) throw error;
+      return false;
+    }
+  }
+
+  /** A table may also have a file that is not open, because it is damaged or its job has failed. */
+  #delete({ db, files }: DatabaseIndex, tables: readonly number[]): void {
+    for (const table of tables) {
+      files.get(table)?.release();
+      files.delete(table);
+    }
+    this.#context.control.remove(tables.map((table) => nameFileName({ table, db })));
+  }
+
+  #indexOf(db: number): DatabaseIndex {
+    const index = this.#databases.get(db) ?? new DatabaseIndex(db);
+    this.#databases.set(db, index);
+    return index;
+  }
+
+  #tablesOf(index: DatabaseIndex): LiveTable[] {
+    return this.#context.versionSet.current.runs.flatMap(({ tables }) =>
+      tables.filter(({ placed }) => index.covers(placed.meta)),
+    );
+  }
+
+  #lackingTables(index: DatabaseIndex): LiveTable[] {
+    return this.#tablesOf(index).filter(({ table }) => !index.files.has(table.number));
+  }
+
+  #statusOf(index: DatabaseIndex): KeyIndexStatus {
+    const entriesOf = (tables: readonly LiveTable[]): number => sumTableMeta(tables, (meta) => meta.entries);
+    const lacking = this.#lackingTables(index);
+    const next = lacking.find(({ placed }) => !index.damage.has(placed));
+    let state: KeyIndexStatus['state'] = lacking.length === 0 ? 'complete' : 'damaged';
+    if (next !== undefined) state = this.#hasRoomFor(next.placed.meta) ? 'building' : 'disk-full';
+    return {
+      db: index.db,
+      state,
+      sizeBytes: [...index.files.values()].reduce((sum, { file }) => sum + file.meta.fileBytes, 0),
+      progress: 1 - entriesOf(lacking) / Math.max(entriesOf(this.#tablesOf(index)), 1),
+    };
+  }
+
+  #sum(of: (handle: NameFileHandle) => number): number {
+    let sum = 0;
+    for (const { files } of this.#databases.values()) for (const handle of files.values()) sum += of(handle);
+    return sum;
+  }
+}

@@ -1,0 +1,223 @@
+/**
+ * Iterates over a snapshot's keys in name order, in either direction. It merges the memtables with the tables' name
+ * files, or with the tables themselves if the keys share one position.
+ *
+ * Every stored name is a step, even if it is deleted or outside the scope, so that the time of a step is bounded.
+ *
+ * 1. An entry in a hole of its table is dropped before it can shadow another. Compaction may have purged its tombstone.
+ * 2. The sources form a heap, ordered by name and then newest first. A source is read only when it is at the top.
+ */
+import { compareBytes, copyBytes } from '@torc/base/bytes';
+import { DamageError, DiskError } from '@torc/base/errors';
+import { ringPositionOf } from '@torc/base/position';
+import { RECORD_HEADER_BYTES } from '@torc/base/record/codec';
+import { ABSENT_RECORD } from '../absent-record.ts';
+import {
+  type BlockRequest,
+  CURSOR_AT_END,
+  CURSOR_AT_ENTRY,
+  CURSOR_NEEDS_DISK_READ,
+  type CursorResultCode,
+} from '../cursor.ts';
+import type { EngineParts } from '../engine-parts.ts';
+import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
+import type { Snapshot } from '../read/snapshot.ts';
+import { NAME_POSITION } from '../sstable/name-file.ts';
+import { overlapsKeyInterval } from '../version/key-ranges.ts';
+import { isKeyInRanges } from '../version/version.ts';
+import type { NameFileHandle } from './name-file-handle.ts';
+import {
+  includesPosition,
+  keyRangeOfNames,
+  type NameRange,
+  type NameScope,
+  solePositionOf,
+  tableFilterOf,
+} from './name-range.ts';
+import { MemtableNameSource, type NameSource, TableNameSource } from './name-sources.ts';
+
+const FIRST_KEY_BYTES = 64;
+
+interface HeapItem {
+  readonly source: NameSource;
+  /** 0 for the newest source. */
+  readonly age: number;
+  /** Whether the source is at an entry that has not been taken yet. */
+  isAtEntry: boolean;
+}
+
+export class NameCursor {
+  /** The current key. Its bytes are valid until the next step. */
+  readonly key: EngineKey = new EngineKey();
+  /** The header of the key's newest record. A key that is obsolete, flushed or outside the scope has an absent one. */
+  readonly header: Uint8Array = new Uint8Array(RECORD_HEADER_BYTES);
+  /** The number of entries that have been read from all sources. */
+  entries = 0;
+  readonly #parts: EngineParts;
+  readonly #snapshot: Snapshot;
+  readonly #scope: NameScope;
+  readonly #position: number | undefined;
+  readonly #direction: 1 | -1;
+  readonly #ignoresHoles: boolean;
+  readonly #files: NameFileHandle[] = [];
+  #heap: HeapItem[] = [];
+  /** `open` while the entries of `key` are being taken, and `decided` once one of them has been chosen. */
+  #step: 'none' | 'open' | 'decided' = 'none';
+
+  private constructor(parts: EngineParts, snapshot: Snapshot, scope: NameScope, range: NameRange) {
+    this.#parts = parts;
+    this.#snapshot = snapshot;
+    this.#scope = scope;
+    this.#position = solePositionOf(scope);
+    this.#direction = range.isReverse ? -1 : 1;
+    this.#ignoresHoles = parts.probe.planted('range-ignores-holes');
+    this.key.bucket = scope.db;
+    this.key.bytes = new Uint8Array(FIRST_KEY_BYTES);
+    this.key.start = KEY_PREFIX_BYTES;
+  }
+
+  /**
+   * Returns `undefined` if a name file is missing. The snapshot must have been taken in this turn, because a file lacks
+   * the entries of the holes that its table had when it was written. The caller must close the cursor.
+   */
+  static open(parts: EngineParts, snapshot: Snapshot, scope: NameScope, range: NameRange): NameCursor | undefined {
+    const cursor = new NameCursor(parts, snapshot, scope, range);
+    const tables = cursor.#tableSources(range);
+    if (tables === undefined) return void cursor.close();
+    const sources = [...cursor.#memtableSources(range), ...tables];
+    cursor.#heap = sources.map((source, age) => ({ source, age, isAtEntry: false }));
+    for (let at = sources.length >>> 1; at >= 0; at -= 1) cursor.#siftDown(at);
+    return cursor;
+  }
+
+  get wants(): BlockRequest | undefined {
+    return this.#heap[0]?.source.wants;
+  }
+
+  provide(block: Uint8Array): void {
+    this.#heap[0]?.source.provide(block);
+  }
+
+  /** Moves to the first or next name, with the contract of `Cursor.next`. */
+  next(): CursorResultCode {
+    for (;;) {
+      const top = this.#heap[0];
+      if (this.#step !== 'none' && (top === undefined || !this.#isAtKey(top.source))) return this.#finishStep();
+      if (top === undefined) return CURSOR_AT_END;
+      if (top.isAtEntry) this.#take(top.source);
+      top.isAtEntry = false;
+      const code = top.source.advance();
+      if (code === CURSOR_NEEDS_DISK_READ) return code;
+      if (code === CURSOR_AT_ENTRY) top.isAtEntry = true;
+      else this.#removeTop();
+      this.#siftDown(0);
+    }
+  }
+
+  /** If the error lies in a name file, has that file replaced and returns true. The listing can then be repeated. */
+  discardUnreadableFile(error: unknown): boolean {
+    if (!(error instanceof DamageError || error instanceof DiskError)) return false;
+    const handle = this.#files.find(({ file }) => file.path === error.path);
+    if (handle !== undefined) this.#parts.keyIndex.discard(this.#scope.db, handle);
+    return handle !== undefined;
+  }
+
+  close(): void {
+    for (const handle of this.#files.splice(0)) handle.release();
+  }
+
+  #memtableSources(range: NameRange): NameSource[] {
+    const { db } = this.#scope;
+    const position = this.#position;
+    return this.#snapshot.memtables.flatMap(({ memtable, batch }) => {
+      const { orderedKeys } = memtable;
+      const keys = position === undefined ? orderedKeys.byName(db) : orderedKeys.find(db, position);
+      return keys === undefined ? [] : [new MemtableNameSource(memtable, keys, { range, position, batch })];
+    });
+  }
+
+  #tableSources(names: NameRange): NameSource[] | undefined {
+    const { db } = this.#scope;
+    const { blocks, keyIndex } = this.#parts;
+    const isIndexed = this.#position === undefined;
+    const range = keyRangeOfNames(db, this.#position ?? NAME_POSITION, names);
+    const read = { range, isReverse: names.isReverse, blocks: blocks.keysOnly };
+    const isNeeded = tableFilterOf(this.#scope);
+    const sources: NameSource[] = [];
+    for (const { tables } of this.#snapshot.runs) {
+      for (const { placed, table } of tables) {
+        if (!isNeeded(placed.meta)) continue;
+        const handle = isIndexed ? keyIndex.fileOf(db, table.number) : undefined;
+        if (isIndexed && handle === undefined) return undefined;
+        const file = handle?.file ?? table;
+        if (!overlapsKeyInterval(range, file.meta.firstKey, file.meta.lastKey)) continue;
+        if (handle !== undefined) this.#files.push(handle.retain());
+        sources.push(new TableNameSource(file, read, placed.holes, isIndexed));
+      }
+    }
+    return sources;
+  }
+
+  #isAtKey({ nameBytes, nameStart, nameEnd }: NameSource): boolean {
+    const { bytes, start, end } = this.key;
+    return compareBytes(nameBytes, nameStart, nameEnd, bytes, start, end) === 0;
+  }
+
+  #take(source: NameSource): void {
+    const { key } = this;
+    this.entries += 1;
+    if (this.#step === 'none') this.#beginStep(source);
+    if (this.#step === 'decided') return;
+    if (!this.#ignoresHoles && isKeyInRanges(source.holes, key.bytes, 0, key.end)) return;
+    const { recordBytes, recordStart } = source;
+    if (this.#snapshot.hides(key, recordBytes, recordStart)) this.#decide(ABSENT_RECORD, 0);
+    else this.#decide(recordBytes, recordStart);
+  }
+
+  #beginStep({ nameBytes, nameStart, nameEnd }: NameSource): void {
+    const { key } = this;
+    key.end = KEY_PREFIX_BYTES + nameEnd - nameStart;
+    if (key.end > key.bytes.length) key.bytes = new Uint8Array(2 * key.end);
+    key.position = this.#position ?? ringPositionOf(nameBytes, nameStart, nameEnd);
+    writeKeyPrefix(key.bytes, 0, key.bucket, key.position);
+    copyBytes(nameBytes, nameStart, nameEnd, key.bytes, KEY_PREFIX_BYTES);
+    this.#step = 'open';
+    if (!includesPosition(this.#scope, key.position)) this.#decide(ABSENT_RECORD, 0);
+  }
+
+  #decide(record: Uint8Array, start: number): void {
+    copyBytes(record, start, start + RECORD_HEADER_BYTES, this.header, 0);
+    this.#step = 'decided';
+  }
+
+  #finishStep(): typeof CURSOR_AT_ENTRY {
+    if (this.#step === 'open') this.#decide(ABSENT_RECORD, 0);
+    this.#step = 'none';
+    return CURSOR_AT_ENTRY;
+  }
+
+  #removeTop(): void {
+    const last = this.#heap.pop() as HeapItem;
+    if (this.#heap.length > 0) this.#heap[0] = last;
+  }
+
+  #siftDown(from: number): void {
+    const heap = this.#heap;
+    const item = heap[from];
+    if (item === undefined) return;
+    let at = from;
+    for (let child = 2 * at + 1; child < heap.length; child = 2 * at + 1) {
+      if (child + 1 < heap.length && this.#precedes(heap[child + 1] as HeapItem, heap[child] as HeapItem)) child += 1;
+      if (!this.#precedes(heap[child] as HeapItem, item)) break;
+      heap[at] = heap[child] as HeapItem;
+      at = child;
+    }
+    heap[at] = item;
+  }
+
+  #precedes({ source: a, age }: HeapItem, { source: b, age: otherAge }: HeapItem): boolean {
+    if (!a.hasName || !b.hasName) return a.hasName === b.hasName ? age < otherAge : b.hasName;
+    const order = compareBytes(a.nameBytes, a.nameStart, a.nameEnd, b.nameBytes, b.nameStart, b.nameEnd);
+    return order === 0 ? age < otherAge : order * this.#direction < 0;
+  }
+}
