@@ -33,6 +33,8 @@ import { benchPubSub } from './pubsub/pubsub.ts';
 import { PUBSUB_COMMAND } from './pubsub/options.ts';
 import { benchQueue } from './queue/queue.ts';
 import { QUEUE_COMMAND } from './queue/options.ts';
+import { RANGES_COMMAND } from './ranges/options.ts';
+import { benchRanges } from './ranges/ranges.ts';
 import { benchRecovery } from './recovery/recovery.ts';
 import { RECOVERY_COMMAND } from './recovery/options.ts';
 import { SCALE_COMMAND } from './scale/options.ts';
@@ -66,6 +68,7 @@ export function benchProgram(): Command {
     PATH_COMMAND.create(benchPath),
     ENGINE_COMMAND.create(benchEngine),
     SIZE_COMMAND.create(benchSize),
+    RANGES_COMMAND.create(benchRanges),
     FAILOVER_COMMAND.create(benchFailover),
     OVERLOAD_COMMAND.create(benchOverload),
     RECOVERY_COMMAND.create(benchRecovery),

@@ -4,7 +4,7 @@
  * hand to keep the client's CPU cost low. Their numbers are from etcd's `api/etcdserverpb/rpc.proto`:
  *
  *     message PutRequest    { bytes key = 1; bytes value = 2; }
- *     message RangeRequest  { bytes key = 1; }
+ *     message RangeRequest  { bytes key = 1; bytes range_end = 2; ...; bool keys_only = 8; }
  *     message RangeResponse { ...; repeated KeyValue kvs = 2; int64 count = 4; }
  *     message KeyValue      { ...; bytes value = 5; }
  */
@@ -13,6 +13,7 @@ import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node
 import { REPLY_TIMEOUT_MS, keyNameOf, type ConnectionOpener, valueForKey } from './load-connection.ts';
 
 const COUNT_IS_ONE = Buffer.of(4 << 3, 1);
+const KEYS_ONLY = Buffer.of(8 << 3, 1);
 const HEADERS = { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' };
 /** Size of a message's prefix: a compression flag and the length. */
 const PREFIX_BYTES = 5;
@@ -40,6 +41,19 @@ export const openEtcdConnection: ConnectionOpener = async (port, valueBytes) => 
     close: () => session.close(),
   };
 };
+
+/** Opens a connection whose `list` reads the keys with a prefix, without their values, and resolves to their number. */
+export async function openEtcdLister(
+  port: number,
+): Promise<{ list: (prefix: string) => Promise<number>; close(): void }> {
+  const session = connect(`http://127.0.0.1:${port}`);
+  await once(session, 'connect');
+  const list = async (prefix: string): Promise<number> => {
+    const reply = await call(session, 'Range', [field(1, prefix), field(2, `${prefix}~`), KEYS_ONLY]);
+    return (reply?.toString('latin1').split(prefix).length ?? 1) - 1;
+  };
+  return { list, close: () => session.close() };
+}
 
 /** Makes one gRPC call. Resolves to the reply, or to `undefined` if its status is not OK. */
 function call(session: ClientHttp2Session, method: string, fields: readonly Buffer[]): Promise<Buffer | undefined> {
