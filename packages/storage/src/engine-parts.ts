@@ -109,15 +109,8 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
   const records = new RecordCache(options.memoryBytes);
   const budget = new MemoryBudget(usableMemoryBytes(options.memoryBytes), share, cache, records);
   const filterLimits = keyFilterLimits(options.memoryBytes, share, () => flexibleBytes(parts) - summaries.neededBytes);
-  const versionSet = new VersionSet(
-    ports,
-    new GlobalKeyFilter(filterLimits),
-    (number) => {
-      cache.dropTable(number);
-      keyIndex.onTableClosed(number);
-    },
-    (paths) => control.remove(paths),
-  );
+  const onClosed = (table: number): void => onTableClosed(cache, keyIndex, table);
+  const versionSet = new VersionSet(ports, new GlobalKeyFilter(filterLimits), onClosed, (all) => control.remove(all));
   const newMemtables = (key0: number, key1: number): MemtableSet => new MemtableSet(key0, key1, new ChunkPool(share));
   const recovered = recoverEngine(ports, options, versionSet, newMemtables);
   const { manifest, memtables, counts, state } = recovered;
@@ -166,6 +159,17 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
   summaries.loadAtStartup();
   budget.setPinned(pinnedBytesOf(parts));
   return { ...recovered, parts };
+}
+
+function onTableClosed(cache: BlockCache, keyIndex: KeyIndex, table: number): void {
+  cache.dropTable(table);
+  keyIndex.onTableClosed(table);
+}
+
+export function onPinnedBytesGrown({ compactor, keyIndex, versionSet }: EngineParts, listener: () => void): void {
+  versionSet.onFilterGrown(listener);
+  compactor.jobs.onThreadStarted = listener;
+  keyIndex.onGrown = listener;
 }
 
 /** The memory that the budget must leave to the parts other than the memtables and the caches. */

@@ -130,8 +130,12 @@ test('a hash tag is listed without an index, and --key-index none deletes the fi
 
 test('a listing reports the progress of an index that takes too long, while SCAN works', async () => {
   const [ring, ask] = await start({ engine: { compactionBytesPerSecond: 5000 } }, namesOf('k', 2000));
+  const startMs = ring.world.scheduler.nowMs();
+  const [immediate] = await ask('TORC.RANGE k NOWAIT');
+  assert.ok(ring.world.scheduler.nowMs() - startMs < 100);
   const [page, keys] = await ask('TORC.RANGE k', 'KEYS k0000*');
-  assert.match(String(page), /^-UNAVAILABLE the key index of database 0 is being built \(0 %\)/);
+  for (const reply of [immediate, page])
+    assert.match(String(reply), /^-UNAVAILABLE the key index of database 0 is being built \(0 %\)/);
   assert.deepEqual((keys as string[]).sort(), namesOf('k', 10));
   await ring.world.pass(60_000);
   assert.deepEqual(await list(ring, 'k0000'), namesOf('k', 10));
@@ -154,8 +158,23 @@ test('a full disk deletes the index, which returns with the space', async () => 
   assert.deepEqual([statesOf(ring), await list(ring, 'k0000')], ['complete,complete,complete', namesOf('k', 10)]);
 });
 
+test('an index that would not fit is not begun', async () => {
+  const ring = await SimRing.start({ nodes: 1 });
+  const [ask, { disk }, { node }] = [ring.pipeline('n1'), ring.sim('n1'), ring.node('n1')];
+  for (const prefix of ['a', 'b']) {
+    await write(ask, namesOf(prefix, 1000));
+    await ring.world.settle(node.flush());
+  }
+  await ring.world.pass(3000);
+  // One table's file would fit.
+  disk.capacityBytes = disk.usedBytes() + node.engine.parts.tables.options.segmentBytes + 60_000;
+  assert.match(String(await ask('TORC.RANGE a')), /^-DISKFULL/);
+  await ring.world.pass(3000);
+  assert.deepEqual([nameFilesOf(ring, 'n1'), await ask('SET k v')], [[], ['OK']]);
+});
+
 test('a damaged table fails a listing instead of shortening it', async () => {
-  const ring = await SimRing.start({ nodes: 1, copies: [{ dc: 'a', copies: 1 }] });
+  const ring = await SimRing.start({ nodes: 1 });
   await write(ring.pipeline('n1'), namesOf('k', 200));
   await ring.world.settle(ring.node('n1').node.flush());
   const [table] = ring

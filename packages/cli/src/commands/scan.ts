@@ -1,8 +1,6 @@
 /** `torc scan`: streams the keys of a node or ring. */
 import { once } from 'node:events';
 import process from 'node:process';
-import { TorcError } from '@torc/client/api/errors';
-import { INDEX_PROGRESS } from '@torc/client/api/key-range';
 import type { KeysOptions, Store } from '@torc/client/api/store';
 import { Glob } from '@torc/base/glob';
 import { AskError } from '@torc/server/net/ask-server';
@@ -34,7 +32,7 @@ interface ScanFlags extends KeyCommandFlags, Partial<Readonly<Record<(typeof BOU
 }
 
 const NO_LIMIT = Number.MAX_SAFE_INTEGER;
-const INDEX_TIMEOUT_MS = 10_000;
+const PROGRESS_EVERY_MS = 1000;
 
 export function scanCommand(): Command {
   const command = new Command('scan')
@@ -115,24 +113,19 @@ function keysOf(store: Store, flags: ScanFlags, prefix: Uint8Array): AsyncIterab
   return type === undefined ? store.scan(options) : keysOfType(flags, prefix, type);
 }
 
-/** With a timeout of its own, the listing reports the progress of the index instead of waiting for it. */
-async function* sortedKeys(store: Store, flags: ScanFlags, common: KeysOptions): AsyncGenerator<Buffer> {
+function sortedKeys(store: Store, flags: ScanFlags, common: KeysOptions): AsyncIterable<Buffer> {
   const { type, reverse, match, limit } = flags;
-  const bounds = BOUNDS.flatMap((name) =>
-    flags[name] === undefined ? [] : [[name, parseKeyArgument(flags[name], flags)]],
+  const [gt, gte, lt, lte] = BOUNDS.map((name) =>
+    flags[name] === undefined ? undefined : parseKeyArgument(flags[name], flags),
   );
-  const options: KeysOptions = { ...common, ...Object.fromEntries(bounds), type, reverse };
-  for (let isReady = false; !isReady; ) {
-    try {
-      await store.keys({ ...options, limit: 1, timeoutMs: INDEX_TIMEOUT_MS }).next();
-      isReady = true;
-    } catch (error) {
-      const progress = error instanceof TorcError ? INDEX_PROGRESS.exec(error.message) : null;
-      if (progress === null) throw error;
-      process.stderr.write(`torc: ${progress[0]}\n`);
-    }
-  }
-  yield* store.keys({ ...options, limit: match === undefined ? limit : undefined });
+  let shownMs = performance.now();
+  const onIndexProgress = (percent: number): void => {
+    if (performance.now() < shownMs + PROGRESS_EVERY_MS) return;
+    shownMs = performance.now();
+    process.stderr.write(`torc: the key index is being built (${percent} %)\n`);
+  };
+  const options = { ...common, gt, gte, lt, lte, type, reverse, onIndexProgress };
+  return store.keys({ ...options, limit: match === undefined ? limit : undefined });
 }
 
 /** Asks a single node, because a cursor can refer to that node's state. */

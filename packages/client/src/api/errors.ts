@@ -68,3 +68,10 @@ export class UnknownOutcome extends TorcError {
     this.id = id;
   }
 }
+
+/** Returns the percentage in a node's refusal to list keys while it builds its key index. */
+export function indexProgressOf(error: unknown): number | undefined {
+  const match =
+    error instanceof TorcError ? /the key index of .* is being built \((\d+) %\)/.exec(error.message) : null;
+  return match === null ? undefined : Number(match[1]);
+}

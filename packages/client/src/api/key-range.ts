@@ -2,7 +2,7 @@
 import { compareBytes, concatBytes, readU32 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { CALL_OPTIONS, type CallOptions } from './call.ts';
-import { TorcError } from './errors.ts';
+import { indexProgressOf, TorcError } from './errors.ts';
 import type { KnownOptions } from './options.ts';
 import type { ScriptValue } from './script-value.ts';
 import type { StoreCalls } from './store-calls.ts';
@@ -18,6 +18,8 @@ export interface ListingOptions extends CallOptions {
   readonly limit?: number | undefined;
   /** Continues after the items of an earlier listing with the same prefix and direction, whose `cursor` this is. */
   readonly cursor?: string | undefined;
+  /** Called with rising percentages while the listing waits for the database's key index. */
+  readonly onIndexProgress?: ((percent: number) => void) | undefined;
 }
 
 export const LISTING_OPTIONS: KnownOptions<ListingOptions & Bounds & { readonly prefix?: string }> = {
@@ -25,6 +27,7 @@ export const LISTING_OPTIONS: KnownOptions<ListingOptions & Bounds & { readonly 
   reverse: 'boolean',
   limit: 'other',
   cursor: 'other',
+  onIndexProgress: 'other',
   ...BOUNDS_OPTIONS,
   ...CALL_OPTIONS,
 };
@@ -56,9 +59,10 @@ type KeyedItem<T> = readonly [key: Uint8Array, item: T];
 /** Published in `docs/reference/limits.md`. */
 const PAGE_KEYS = 1000;
 
-/** Each attempt waits for about three seconds. */
-const MAX_ATTEMPTS_WITHOUT_PROGRESS = 20;
-export const INDEX_PROGRESS: RegExp = /the key index of .* is being built \(\d+ %\)/;
+const FIRST_POLL_MS = 5;
+const MAX_POLL_MS = 250;
+/** Without a timeout, a listing gives up on an index that has made no progress for this long. */
+const MAX_STALL_MS = 60_000;
 
 const CHECK_BYTES = 4;
 
@@ -108,15 +112,19 @@ export class KeyRange {
       ...this.#type,
       'COUNT',
       String(Math.min(count, PAGE_KEYS)),
+      'NOWAIT',
     ];
-    const [next, keys] = listIn(await this.#send(words, waitsForIndex && this.#options.timeoutMs === undefined));
+    const reply = waitsForIndex ? this.#sendAndWaitForIndex(words) : this.#calls.sendToAnyNode(words, this.#options);
+    const [next, keys] = listIn(await reply);
     const bound = bytesIn(next);
     if (bound === undefined) this.isAtEnd = true;
     else this.#pass(Uint8Array.from(bound.subarray(1)));
     return listIn(keys).map((key) => bytesIn(key) as Uint8Array);
   }
 
-  /** The check ties the cursor to its prefix and direction. It is no protection against forgery, which gains nothing. */
+  /**
+   * The check ties the cursor to its prefix and direction. It is no protection against forgery, which gains nothing.
+   */
   cursorAfter(key: Uint8Array): string {
     const check = Buffer.alloc(CHECK_BYTES);
     check.writeUInt32LE(this.#checkOf(key));
@@ -134,15 +142,24 @@ export class KeyRange {
     return crc32c(key, 0, key.length, 2 * this.#prefix.length + Number(this.#isReverse)) >>> 0;
   }
 
-  async #send(words: readonly (string | Uint8Array)[], waitsForIndex: boolean): Promise<ScriptValue> {
-    for (let [progress, attempts] = ['', 0]; ; attempts += 1) {
+  /** Polls for the index, because a command that waited would delay the other calls on its connection. */
+  async #sendAndWaitForIndex(words: readonly (string | Uint8Array)[]): Promise<ScriptValue> {
+    const [calls, { timeoutMs, onIndexProgress }] = [this.#calls, this.#options];
+    let [reached, sinceMs] = [-1, calls.clock.monotonicMs()];
+    for (let pauseMs = FIRST_POLL_MS; ; pauseMs = Math.min(2 * pauseMs, MAX_POLL_MS)) {
       try {
-        return await this.#calls.sendToAnyNode(words, this.#options);
+        return await calls.sendToAnyNode(words, this.#options);
       } catch (error) {
-        if (!waitsForIndex || !(error instanceof TorcError) || !INDEX_PROGRESS.test(error.message)) throw error;
-        if (error.message !== progress) [progress, attempts] = [error.message, 0];
-        if (attempts >= MAX_ATTEMPTS_WITHOUT_PROGRESS) throw error;
+        const percent = indexProgressOf(error);
+        if (percent === undefined) throw error;
+        if (percent > reached) {
+          reached = percent;
+          if (timeoutMs === undefined) sinceMs = calls.clock.monotonicMs();
+          onIndexProgress?.(percent);
+        }
+        if (calls.clock.monotonicMs() + pauseMs >= sinceMs + (timeoutMs ?? MAX_STALL_MS)) throw error;
       }
+      await calls.run({ ...this.#options, timeoutMs: MAX_STALL_MS }, false, (call) => call.sleep(pauseMs));
     }
   }
 
@@ -205,17 +222,20 @@ export function listingOf<T, Name>(
 export async function* pagesOfStrings(
   calls: StoreCalls,
   prefix: Uint8Array,
-  options: CallOptions,
+  given: CallOptions,
 ): AsyncGenerator<readonly Uint8Array[], void, undefined> {
+  const options: CallOptions = Object.fromEntries(Object.entries(given).filter(([name]) => name in CALL_OPTIONS));
   const range = KeyRange.of(calls, { prefix, type: 'string', options, keyOf: (key: Uint8Array) => key });
   const refused = (error: unknown): undefined => {
     if (!(error instanceof TorcError) || error.code === 'closed' || error.code === 'aborted') throw error;
   };
   // Without a prefix, an index would save nothing.
   const first = prefix.length === 0 ? undefined : await range.nextPage(PAGE_KEYS, false).catch(refused);
-  if (first === undefined) return yield* calls.pages(prefix, options, 'string');
-  yield first;
-  while (!range.isAtEnd) yield await range.nextPage();
+  if (first === undefined) yield* calls.pages(prefix, options, 'string');
+  else {
+    yield first;
+    while (!range.isAtEnd) yield await range.nextPage();
+  }
 }
 
 function boundWords(name: string, bound: KeyBound): (string | Uint8Array)[] {

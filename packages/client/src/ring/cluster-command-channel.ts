@@ -12,7 +12,7 @@
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import type { PendingCall } from '../api/call.ts';
 import type { KeyTracking, MessageSink, SubscriptionTopics } from '../api/driver.ts';
-import { TorcError } from '../api/errors.ts';
+import { indexProgressOf, TorcError } from '../api/errors.ts';
 import { ConnectionLost } from '../connection/pipeline.ts';
 import type { ClientPlatform } from '../connection/platform.ts';
 import { formatHostPort } from '../connection/redis-url.ts';
@@ -192,8 +192,9 @@ export class ClusterCommandChannel implements CommandChannel {
         this.#knowsMet = false;
         return await this.#outcomeOf(this.#send([sent.nodes.used], request, call), request, call);
       }
-      const mayTryAgain = error.code === 'unavailable' || (error.code === 'timed-out' && !call.isWrite);
-      return { error, mayTryAgain, isLost: false };
+      const isTransient = error.code === 'unavailable' || (error.code === 'timed-out' && !call.isWrite);
+      // A listing waits for an index itself, for longer than one call may take.
+      return { error, mayTryAgain: isTransient && indexProgressOf(error) === undefined, isLost: false };
     } catch (error) {
       if (error instanceof TorcError) return { error, mayTryAgain: false, isLost: false };
       if (!(error instanceof ConnectionLost)) throw error;

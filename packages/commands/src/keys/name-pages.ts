@@ -14,9 +14,6 @@ import { scanConsistencyLevelOf } from '../routing/levels.ts';
 import { positionsOfPrefix } from './pattern-positions.ts';
 import { interruptionOfWalk, MAX_WALK_MS, PAGE_KEYS } from './walk.ts';
 
-/** The time for which a standalone node waits for its index. A ring uses the deadline of its commands. */
-const INDEX_WAIT_MS = 3000;
-
 /** SCAN returns a whole prefix at once if it has at most this many pages, keys and bytes. */
 const WHOLE_PREFIX = { pages: 8, keys: 10_000, bytes: 1024 * 1024 };
 
@@ -38,20 +35,19 @@ export interface NamePageOptions extends PrefixListing {
   /** It must lie within the prefix. */
   readonly range: NameRange;
   readonly count: number;
-  /** Without this, a page that needs a missing index is rejected as `unsupported`. */
-  readonly startsIndex: boolean;
+  /** If set, the page starts a missing index, and waits for it. Otherwise it is rejected as `unsupported`. */
+  readonly indexWaitMs?: number;
 }
 
 export async function readNamePage(call: Call, options: NamePageOptions): Promise<NamePage | RejectedOutcome> {
   const { db, node, ringHost } = call;
-  const { prefix, range, count, type, isWanted, startsIndex } = options;
+  const { prefix, range, count, type, isWanted, indexWaitMs } = options;
   const positions = positionsOfPrefix(prefix);
   if (ringHost !== undefined) {
     const level = scanConsistencyLevelOf(call);
-    return ringHost.ring.names({ bucket: db, ...positions, level, range, count, type, isWanted, startsIndex });
+    return ringHost.ring.names({ bucket: db, ...positions, level, range, count, type, isWanted, indexWaitMs });
   }
   const keys: Uint8Array[] = [];
-  const indexWaitMs = startsIndex ? INDEX_WAIT_MS : undefined;
   const walk = { db, positions: [positions], range, type, indexWaitMs, maxEntries: NAME_PAGE_ENTRIES };
   const end = await node.names(walk, namePageCollector(keys, count));
   return 'failure' in end ? rejectedOutcome(REJECTION_CODES[end.failure], end.text) : { keys, last: end.last };
@@ -62,9 +58,9 @@ export async function readNamePage(call: Call, options: NamePageOptions): Promis
  * tag in that order.
  */
 export function prefersNameOrder({ db, node, ringHost }: Call, prefix: Uint8Array): boolean {
+  if (prefix.length === 0 || prefix.length > node.limits.keyBytes) return false;
   const { from, to } = positionsOfPrefix(prefix);
   if (from === to) return ringHost !== undefined;
-  if (prefix.length === 0 || prefix.length > node.limits.keyBytes) return false;
   if (node.engine.parts.keyIndex.has(db)) return true;
   node.unindexedScans.note(db);
   return false;
@@ -91,7 +87,7 @@ export async function forEachKeyOfPrefix(
   for (const endMs = ringHost.ring.monotonicMs() + MAX_WALK_MS; ; ) {
     const page =
       interruptionOfWalk(call, ringHost.ring, endMs) ??
-      (await readNamePage(call, { ...listing, range, count: 4 * PAGE_KEYS, startsIndex: false }));
+      (await readNamePage(call, { ...listing, range, count: 4 * PAGE_KEYS }));
     if ('outcome' in page) return page;
     if (page.keys.some(visit) || page.last === undefined) return undefined;
     range = nameRangeAfter(range, page.last);
@@ -106,13 +102,9 @@ export async function readWholePrefix(
   let range = nameRangeOfPrefix(listing.prefix);
   let keys: readonly Uint8Array[] = [];
   for (let pages = 0, bytes = 0; pages < WHOLE_PREFIX.pages && keys.length < WHOLE_PREFIX.keys; pages += 1) {
-    const page = await readNamePage(call, {
-      ...listing,
-      range,
-      count: WHOLE_PREFIX.keys - keys.length,
-      startsIndex: false,
-    });
-    if ('outcome' in page) return page.code === 'unsupported' ? undefined : page;
+    const page = await readNamePage(call, { ...listing, range, count: WHOLE_PREFIX.keys - keys.length });
+    // A page needs all partitions, whereas a scan advances up to the first one that is unavailable.
+    if ('outcome' in page) return page.code === 'unsupported' || page.code === 'unavailable' ? undefined : page;
     keys = keys.concat(page.keys);
     for (const key of page.keys) bytes += key.length;
     if (bytes > WHOLE_PREFIX.bytes) return undefined;

@@ -15,6 +15,9 @@ import { defineAsyncCommandHandlers } from './walk.ts';
 export const DEFAULT_KEYS_PER_RANGE_PAGE = 100;
 export const MAX_KEYS_PER_RANGE_PAGE = 10_000;
 
+/** How long a standalone node waits for its index. A ring waits until the deadline of its commands. */
+const INDEX_WAIT_MS = 3000;
+
 const EXCLUSIVE = asciiBytes('(');
 
 interface Bound {
@@ -30,7 +33,7 @@ export const torcRange: CommandTableRow = {
   summary:
     'Returns a page of the keys with a prefix, in byte order. Pass its first item as `MIN`, or with `REV` as `MAX`, until that is nil.',
   complexity: 'O(T + N) with T tables and N stored keys in the page, deleted ones included',
-  syntax: 'prefix [MIN min] [MAX max] [REV] [COUNT count:integer] [TYPE type]',
+  syntax: 'prefix [MIN min] [MAX max] [REV] [COUNT count:integer] [TYPE type] [NOWAIT]',
   prefixAt: 1,
   ...defineAsyncCommandHandlers(async (call) => {
     const asked = parse(call);
@@ -48,9 +51,11 @@ function parse(call: Call): NamePageOptions | string {
   const prefix = keyArg(call, 1, 0);
   const bounds: { min?: Bound | undefined; max?: Bound | undefined } = {};
   let [isReverse, count, type] = [false, DEFAULT_KEYS_PER_RANGE_PAGE, undefined as NamePageOptions['type']];
+  let indexWaitMs = INDEX_WAIT_MS;
   for (let at = 2; at < args.count; at += 1) {
-    if (call.isWord(at, 'rev')) {
-      isReverse = true;
+    if (call.isWord(at, 'rev') || call.isWord(at, 'nowait')) {
+      if (call.isWord(at, 'rev')) isReverse = true;
+      else indexWaitMs = 0;
       continue;
     }
     const option = (['min', 'max', 'count', 'type'] as const).find((word) => call.isWord(at, word));
@@ -70,7 +75,7 @@ function parse(call: Call): NamePageOptions | string {
   const { min, max } = bounds;
   if (min !== undefined && max !== undefined && compareKeys(min.key, max.key) > 0)
     return 'ERR MIN is above MAX: with REV too, MIN is the lower bound';
-  return { prefix, range: rangeOf(prefix, min, max, isReverse), count, type, startsIndex: true };
+  return { prefix, range: rangeOf(prefix, min, max, isReverse), count, type, indexWaitMs };
 }
 
 /** Returns `undefined` for no bound, and a string for an error reply. */

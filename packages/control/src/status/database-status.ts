@@ -41,7 +41,7 @@ export interface DatabaseStatus {
   /** The database's own default consistency levels. Absent if it has none. */
   readonly levels?: Partial<Levels>;
   /** The database's key index on the node that was asked. Absent if it has none. */
-  readonly keyIndex?: Omit<KeyIndexStatus, 'db'>;
+  readonly keyIndex?: Pick<KeyIndexStatus, 'state' | 'sizeBytes' | 'progress'>;
   /** The members that have not confirmed the database's current levels or budget. Absent if there are none. */
   readonly pendingMembers?: readonly string[];
   /** Present while a change of the layout is unfinished. */

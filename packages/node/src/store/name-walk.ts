@@ -25,6 +25,9 @@ export const NAME_PAGE_BYTES: number = 1024 * 1024;
 const PAUSE_EVERY = 512;
 const ENTRY_BYTES = 256;
 
+/** `onExpired` may read the disk, so each call counts as this many entries towards the end of a page. */
+const EXPIRY_ENTRIES = 16;
+
 const INDEX_POLL_MS = 10;
 
 export interface NameWalkHost {
@@ -47,7 +50,8 @@ export interface NameWalkOptions extends NameScope {
   readonly maxEntries: number;
   /** Called in the turn of each snapshot. The walk fails unless it returns true. */
   readonly mayRead?: () => boolean;
-  readonly onExpired?: ((key: EngineKey) => void) | undefined;
+  /** The key is valid until the promise resolves. */
+  readonly onExpired?: ((key: EngineKey) => Promise<void>) | undefined;
 }
 
 /** Receives a copy of each key, and returns true to end the walk. */
@@ -84,9 +88,11 @@ export async function walkNames(
   const { db, indexWaitMs } = options;
   const untilMs = clock.monotonicMs() + (indexWaitMs ?? 0);
   let { range } = options;
+  let last: Uint8Array | undefined;
   const visitOnce: NameVisitor = (name) => {
     range = nameRangeAfter(range, name);
-    return visit(name);
+    if (visit(name)) last = name;
+    return last !== undefined;
   };
   if (indexWaitMs !== undefined && solePositionOf(options) === undefined) engine.parts.keyIndex.start(db);
   for (;;) {
@@ -94,7 +100,7 @@ export async function walkNames(
     host.requireRunning();
     const failure = indexFailureOf(engine, options);
     const end = failure === undefined ? await walkSnapshot(host, { ...options, range }, visitOnce) : undefined;
-    if (end !== undefined) return end;
+    if (end !== undefined || last !== undefined) return end ?? { last };
     if (failure !== undefined && (failure.failure !== 'building' || clock.monotonicMs() >= untilMs)) return failure;
     await sleep(clock, INDEX_POLL_MS);
   }
@@ -116,7 +122,8 @@ function indexFailureOf({ parts: { keyIndex } }: Engine, options: NameWalkOption
   if (status.state === 'disk-full')
     return { failure: 'disk-full', text: 'the disk has no room for the key index: use SCAN, or free some space' };
   const percent = Math.floor(100 * status.progress);
-  return { failure: 'building', text: `the key index of database ${db} is being built (${percent} %): try again` };
+  const advice = status.error === undefined ? 'try again' : `it is held up by an error: ${status.error}`;
+  return { failure: 'building', text: `the key index of database ${db} is being built (${percent} %): ${advice}` };
 }
 
 /** Resolves to `undefined` if a name file was lost. The snapshot is taken before this returns. */
@@ -147,7 +154,7 @@ async function walkCursor(
 ): Promise<NameWalkEnd> {
   const { key, header } = cursor;
   let last: Uint8Array | undefined;
-  for (let nameBytes = 0, pausedAt = 0; ; ) {
+  for (let nameBytes = 0, pausedAt = 0, expired = 0; ; ) {
     const code = cursor.next();
     if (code === CURSOR_NEEDS_DISK_READ) {
       await host.engine.provide(cursor);
@@ -156,16 +163,19 @@ async function walkCursor(
     }
     // One more step than needed saves most listings an empty last page.
     if (code === CURSOR_AT_END || last !== undefined) return { last: code === CURSOR_AT_END ? undefined : last };
-    let isFull = cursor.entries >= maxEntries;
+    let isFull = cursor.entries + expired * EXPIRY_ENTRIES >= maxEntries;
     if (type === undefined || type === visibleTypeOf(winningSiblingType(header, 0))) {
       const isLive =
         host.isWinnerLive(header) || (siblingCount(header, 0) > 1 && (await hasLiveSibling(host, snapshot, key)));
       if (isLive) isFull = visit(key.bytes.slice(key.start, key.end)) || isFull;
-      else if (!winningSiblingIsTombstone(header, 0)) onExpired?.(key);
+      else if (onExpired !== undefined && !winningSiblingIsTombstone(header, 0)) {
+        expired += 1;
+        await onExpired(key);
+      }
     }
     if (isFull) last = key.bytes.slice(key.start, key.end);
     nameBytes += key.end;
-    const work = cursor.entries + nameBytes / ENTRY_BYTES;
+    const work = cursor.entries + expired * EXPIRY_ENTRIES + nameBytes / ENTRY_BYTES;
     if (work - pausedAt < PAUSE_EVERY) continue;
     pausedAt = work;
     await host.engine.pause();

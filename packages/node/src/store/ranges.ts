@@ -1,7 +1,7 @@
 /** Compares and combines ranges of engine keys. */
 import { compareBytes } from '@torc/base/bytes';
 import type { Cursor } from '@torc/storage/cursor';
-import { type KeyRange } from '@torc/storage/key';
+import type { KeyRange } from '@torc/storage/key';
 
 /** The smallest range that covers all of `ranges`, which must be in ascending order. */
 export function enclosingKeyRangeOf(ranges: readonly KeyRange[]): KeyRange {

@@ -1,4 +1,6 @@
-/** Notices the large databases that are scanned for a prefix again and again, so that the status can suggest an index. */
+/**
+ * Notices the large databases that are scanned for a prefix again and again, so that the status can suggest an index.
+ */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Engine } from '@torc/storage/engine';
 

@@ -1,4 +1,5 @@
 /** Chooses the nodes that serve the positions of a listing or a count, and sends them their requests. */
+import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Level } from '@torc/base/consistency-level';
 import { isQuorumMet } from '@torc/cluster/quorum/requirements';
 import type { PlacedReplica } from '@torc/cluster/topology/topology';
@@ -7,7 +8,7 @@ import type { RingPositionRange } from '@torc/wire/peer/listing-messages';
 import type { PeerRefusalCode } from '@torc/wire/peer/messages';
 import { sortedByDistance } from '../hints/replica-selector.ts';
 import { type RejectedOutcome, rejectedOutcome, type RejectionCode, unknownBucketRejection } from '../outcome.ts';
-import type { NoReplyReason, ReplyBody, RequestBody } from '../peers/peer-request.ts';
+import { type NoReplyReason, refusalReply, type ReplyBody, type RequestBody } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
 import { canElectLeader, reachableReplicas } from '../peers/reachable.ts';
 import { LAST_POSITION, lastRingPositionInPartition } from './cursor.ts';
@@ -63,8 +64,10 @@ export class PageSources {
     kind: K,
     handler: (ask: Extract<SourceRequest, { kind: K }>, deadlineMs: number) => Promise<ReplyBody>,
   ): void {
-    this.#handlers.set(kind, handler);
-    this.#deps.peers.handlers.onRequest(kind, (_from, request, deadlineMs) => handler(request as never, deadlineMs));
+    const answer = (ask: never, deadlineMs: number): Promise<ReplyBody> =>
+      handler(ask, deadlineMs).catch(refusalOfFailedRead);
+    this.#handlers.set(kind, answer);
+    this.#deps.peers.handlers.onRequest(kind, (_from, request, deadlineMs) => answer(request as never, deadlineMs));
   }
 
   /** Returns the reason why the database cannot be read from `position` on at this level, whichever nodes are up. */
@@ -101,18 +104,19 @@ export class PageSources {
   }
 
   /**
-   * Asks all sources of the positions until they answer in the same attempt, and resolves to their replies. The requests
-   * need protocol 6. While a source reports that it is working, the deadline moves, up to `latestMs`.
+   * Asks all sources of the positions until they answer in the same attempt, and resolves to their replies. The
+   * requests need protocol 6. While a source reports that it is working, the deadline moves, up to `maxWaitMs` from
+   * now.
    */
   async askAll(
-    read: PositionsToRead,
+    read: PositionsToRead & { readonly maxWaitMs?: number | undefined },
     requestOf: (share: AskedPositions, sources: number) => SourceRequest,
-    latestMs: number = read.deadlineMs,
   ): Promise<readonly ReplyBody[] | RejectedOutcome> {
     const { clock, peers } = this.#deps;
     const impossible = this.impossibility(read.bucket, read.from ?? 0, read.level);
     if (impossible !== undefined) return impossible;
     const timeoutMs = read.deadlineMs - clock.monotonicMs();
+    const latestMs = clock.monotonicMs() + (read.maxWaitMs ?? timeoutMs);
     let { deadlineMs } = read;
     let text = 'a partition could not be read: no leader answered before the deadline';
     for (let attempt = 0; clock.monotonicMs() < deadlineMs; attempt += 1) {
@@ -127,7 +131,7 @@ export class PageSources {
       const ask = ({ actor, ...share }: Share): Promise<ReplyBody | undefined> =>
         this.ask(actor, requestOf(share, shares.length), deadlineMs);
       const replies = await Promise.all(shares.map(ask));
-      if (replies.every((reply) => reply !== undefined && reply.kind !== 'refused')) return replies as ReplyBody[];
+      if (replies.every((reply) => reply !== undefined && reply.kind !== 'refused')) return replies;
       for (const reply of replies) {
         if (reply?.kind !== 'refused') continue;
         const code = FINAL_REFUSALS[reply.code];
@@ -185,8 +189,8 @@ export class PageSources {
   }
 
   /**
-   * The reply can be slow if very many keys share one Redis hash tag. This therefore waits until the deadline, and gives
-   * up earlier only if a member goes down in the meantime.
+   * The reply can be slow if very many keys share one Redis hash tag. This therefore waits until the deadline, and
+   * gives up earlier only if a member goes down in the meantime.
    */
   async #watch(actor: number, ask: SourceRequest, deadlineMs: number): Promise<ReplyBody | NoReplyReason> {
     const { clock, peers, ring } = this.#deps;
@@ -210,4 +214,11 @@ export class PageSources {
     if (actor !== ring.actor) return peers.ask(actor, ask, deadlineMs);
     return this.#handlers.get(ask.kind)?.(ask as never, deadlineMs) ?? 'unreachable';
   }
+}
+
+/** Returns the reply of a source whose read has thrown, or rethrows an unexpected error. */
+function refusalOfFailedRead(error: unknown): ReplyBody {
+  if (error instanceof DamageError) return refusalReply('damaged', error.message);
+  if (error instanceof DiskError || error instanceof Refusal) return refusalReply('stopped', error.message);
+  throw error;
 }

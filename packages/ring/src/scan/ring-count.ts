@@ -5,7 +5,7 @@ import type { CountKeysReply } from '@torc/wire/peer/listing-messages';
 import type { RejectedOutcome } from '../outcome.ts';
 import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
 import type { PageDeps, PageSources, PositionsToRead } from './page-sources.ts';
-import { type AskedPositions, NOT_HERE, refusalOfFailedRead, SOURCE_WAIT_MS, SourceCheck } from './source-check.ts';
+import { type AskedPositions, NOT_HERE, SOURCE_WAIT_MS, SourceCheck } from './source-check.ts';
 
 /** The time for which a count waits while sources read their slots for the first time. */
 const MAX_CENSUS_MS = 60_000;
@@ -17,13 +17,13 @@ export class RingCount {
   constructor(deps: PageDeps, sources: PageSources) {
     this.#deps = deps;
     this.#sources = sources;
-    sources.serve('count-keys', (ask, deadlineMs) => this.#serve(ask, deadlineMs).catch(refusalOfFailedRead));
+    sources.serve('count-keys', (ask, deadlineMs) => this.#serve(ask, deadlineMs));
   }
 
   /** The result is rejected as `unsupported` if only a scan can count the keys at the moment. */
   async count(read: PositionsToRead): Promise<number | RejectedOutcome> {
-    const latestMs = this.#deps.clock.monotonicMs() + MAX_CENSUS_MS;
-    const replies = await this.#sources.askAll(read, (share) => ({ kind: 'count-keys', ...share }), latestMs);
+    const patient = { ...read, maxWaitMs: MAX_CENSUS_MS };
+    const replies = await this.#sources.askAll(patient, (share) => ({ kind: 'count-keys', ...share }));
     if ('outcome' in replies) return replies;
     return (replies as readonly CountKeysReply[]).reduce((sum, { count }) => sum + count, 0);
   }

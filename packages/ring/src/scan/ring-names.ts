@@ -1,9 +1,9 @@
 /**
  * Lists keys across the ring in name order, one page at a time (`docs/internals/key-index.md`).
  *
- * Every source lists the range for its positions, and reports the last name that it examined. A page keeps only the keys
- * up to the first of those names, because a source that stopped there may have more. The next page starts after a name,
- * so any node can serve it, in any layout.
+ * Every source lists the range for its positions, and reports the last name that it examined. A page keeps only the
+ * keys up to the first of those names, because a source that stopped there may have more. The next page starts after a
+ * name, so any node can serve it, in any layout.
  */
 import type { ValueType } from '@torc/base/record/value-type';
 import {
@@ -13,15 +13,16 @@ import {
   namePageCollector,
   type NameWalkFailure,
 } from '@torc/node/store/name-walk';
-import { compareKeys } from '@torc/storage/key';
+import { compareKeys, type EngineKey } from '@torc/storage/key';
 import type { NameRange } from '@torc/storage/key-index/name-range';
+import { RecordView } from '@torc/storage/read/record-view';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { ListNamesReply } from '@torc/wire/peer/listing-messages';
 import type { PeerRefusalCode } from '@torc/wire/peer/messages';
 import type { RejectedOutcome } from '../outcome.ts';
 import { refusalReply, type ReplyBody, type RequestBody } from '../peers/peer-request.ts';
 import type { PageDeps, PageSources, PositionsToRead } from './page-sources.ts';
-import { deleteExpiredKey, NOT_HERE, refusalOfFailedRead, SOURCE_WAIT_MS, SourceCheck } from './source-check.ts';
+import { deleteExpiredKey, NOT_HERE, SOURCE_WAIT_MS, SourceCheck } from './source-check.ts';
 
 /** Each source is asked for twice its share of a page, and for at least this many keys. */
 const MIN_KEYS = 32;
@@ -41,8 +42,11 @@ export interface NamePageRequest extends PositionsToRead {
   /** The maximum number of keys. */
   readonly count: number;
   readonly type?: ValueType | undefined;
-  /** Whether the sources start an index that they need. Otherwise the page is rejected as `unsupported`. */
-  readonly startsIndex: boolean;
+  /**
+   * If set, the sources start an index that they need, and with any value but 0 the page waits for it until its
+   * deadline. Otherwise the page is rejected as `unsupported`.
+   */
+  readonly indexWaitMs?: number | undefined;
 }
 
 export class RingNames {
@@ -60,18 +64,21 @@ export class RingNames {
       listsForeign: node.probe.planted('range-lists-foreign-keys'),
       checksEarly: node.probe.planted('range-checks-before-waiting'),
     };
-    sources.serve('list-names', (ask, deadlineMs) => this.#serve(ask, deadlineMs).catch(refusalOfFailedRead));
+    sources.serve('list-names', (ask, deadlineMs) => this.#serve(ask, deadlineMs));
     peers.handlers.onMessage('index-keys', (_from, { bucket }) => {
       if (node.buckets.some(({ db }) => db === bucket)) node.engine.parts.keyIndex.start(bucket);
     });
   }
 
   async page(request: NamePageRequest): Promise<NamePage | RejectedOutcome> {
-    const { count, range, startsIndex, type } = request;
-    if (startsIndex && (request.from === undefined || request.from !== request.to)) this.#announce(request.bucket);
-    const replies = await this.#sources.askAll(request, (share, sources) => {
+    const { count, range, type } = request;
+    const indexWaitMs = request.indexWaitMs && SOURCE_WAIT_MS;
+    const isOnePosition = request.from !== undefined && request.from === request.to;
+    if (indexWaitMs !== undefined && !isOnePosition) this.#announce(request.bucket);
+    const maxWaitMs = indexWaitMs === 0 ? 0 : undefined;
+    const replies = await this.#sources.askAll({ ...request, maxWaitMs }, (share, sources) => {
       const limit = Math.min(Math.max(MIN_KEYS, Math.ceil((2 * count) / sources)), count, PEER_LIMITS.pageEntries);
-      return { kind: 'list-names', ...share, ...range, startsIndex, limit, type };
+      return { kind: 'list-names', ...share, ...range, indexWaitMs, limit, type };
     });
     if ('outcome' in replies) return replies;
     const pages = (replies as readonly ListNamesReply[]).map(({ keys, last }) => ({ keys, last }));
@@ -98,16 +105,22 @@ export class RingNames {
         positions: this.#bugs.listsForeign ? [{ from: 0, to: 0xffffffff }] : ask.ranges,
         range: { from, to, isReverse },
         type: ask.type as ValueType | undefined,
-        indexWaitMs: ask.startsIndex ? SOURCE_WAIT_MS : undefined,
+        indexWaitMs: ask.indexWaitMs,
         maxEntries: NAME_PAGE_ENTRIES,
         mayRead: () => check.begin() || this.#bugs.checksEarly,
-        onExpired: ask.fromAnyReplica ? undefined : (key) => deleteExpiredKey(this.#deps, key),
+        onExpired: ask.fromAnyReplica ? undefined : (key) => this.#expire(key),
       },
       namePageCollector(keys, ask.limit),
     );
     if ('failure' in end) return refusalReply(REFUSAL_CODES[end.failure], end.text);
     const isConfirmed = (this.#bugs.checksEarly && check.terms === undefined) || (await check.confirm(deadlineMs));
     return isConfirmed ? { kind: 'listed-names', keys, last: end.last } : NOT_HERE;
+  }
+
+  /** The walk has read only the key's name file, so its table's block may be on disk. */
+  async #expire(key: EngineKey): Promise<void> {
+    await this.#deps.node.engine.load([key], new RecordView());
+    deleteExpiredKey(this.#deps, key);
   }
 }
 

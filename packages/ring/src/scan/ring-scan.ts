@@ -23,7 +23,6 @@ import {
 } from './cursor.ts';
 import { KEY_SCAN_PAGE_BYTES, type KeyScanDeps, listKeys } from './key-lister.ts';
 import { type PageDeps, type PageSources, type PositionsToRead, RETRY_MS, type Share } from './page-sources.ts';
-import { refusalOfFailedRead } from './source-check.ts';
 import { TagReadAhead } from './tag-read-ahead.ts';
 
 /**
@@ -77,7 +76,7 @@ export class RingScan {
     this.#deps = { ...deps, tags, cursors: new Cursors(deps.ring.topology.clusterId) };
     this.#sources = sources;
     for (const kind of ['list-keys', 'list-typed-keys'] as const)
-      sources.serve(kind, (ask, deadlineMs) => listKeys(this.#deps, ask, deadlineMs).catch(refusalOfFailedRead));
+      sources.serve(kind, (ask, deadlineMs) => listKeys(this.#deps, ask, deadlineMs));
     deps.peers.handlers.onRound(() => tags.dropIdle(deps.clock.monotonicMs()));
   }
 

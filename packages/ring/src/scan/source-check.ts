@@ -2,10 +2,9 @@
  * Decides whether this node may answer a request that reads some positions of a database.
  *
  * A leader confirms its leadership before it replies: a majority must acknowledge a replication message that was sent
- * after the snapshot was taken, in the same Raft term. The reply then has every committed key, and no write that a later
- * leader could roll back.
+ * after the snapshot was taken, in the same Raft term. The reply then has every committed key, and no write that a
+ * later leader could roll back.
  */
-import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import { hashRangeIdOf } from '@torc/cluster/ring/doubling';
 import type { TorcNode } from '@torc/node/node';
 import { EngineKey } from '@torc/storage/key';
@@ -71,13 +70,6 @@ export class SourceCheck {
   #termsNow(): string {
     return JSON.stringify(this.#partitions.map((partition) => this.#deps.leaders.leadership?.termOf(partition)));
   }
-}
-
-/** Returns the reply of a source whose read has thrown, or rethrows an unexpected error. */
-export function refusalOfFailedRead(error: unknown): ReplyBody {
-  if (error instanceof DamageError) return refusalReply('damaged', error.message);
-  if (error instanceof DiskError || error instanceof Refusal) return refusalReply('stopped', error.message);
-  throw error;
 }
 
 /** The confirmation of the reply commits the deletion, so an omitted key cannot return under a slower clock. */

@@ -1,9 +1,10 @@
 /**
- * Keeps the keys of a large hash tag between the pages of a scan. A tag is stored in name order but scanned in the order
- * of places, so each page would otherwise read all of it.
+ * Keeps the keys of a large hash tag between the pages of a scan. A tag is stored in name order but scanned in the
+ * order of places, so each page would otherwise read all of it.
  *
  * 1. A list is never older than a scan that uses it, so it has every key that exists throughout that scan. A page that
- *    enters the tag drops the list, and a list serves only the term in which it was read.
+ *    enters the tag drops the list, and a list serves only the term in which it was read. At a level that
+ *    accepts any replica, a scan may enter the tag on another node, and the list is then one more kind of stale copy.
  * 2. A list has all keys of a range of places. If the tag is too large, that range ends early.
  */
 import { readU32 } from '@torc/base/bytes';

@@ -3,9 +3,11 @@ import type { NodeStatus } from '../status.ts';
 
 export function keyIndexWarnings(node: string, { engine }: NodeStatus): string[] {
   const { keyIndexes = [], unindexedScans = [] } = engine;
-  const warnings = keyIndexes
-    .filter(({ state }) => state === 'disk-full')
-    .map(({ db }) => `${node} has no disk space for the key index of database ${db}, so TORC.RANGE fails: free some`);
+  const warnings = keyIndexes.flatMap(({ db, state, error }) => {
+    const index = `the key index of database ${db}, so TORC.RANGE fails`;
+    if (state === 'disk-full') return `${node} has no disk space for ${index}: free some`;
+    return error === undefined ? [] : `${node} cannot write ${index}: ${error}`;
+  });
   if (unindexedScans.length === 0) return warnings;
   const databases = [...keyIndexes.map(({ db }) => db), ...unindexedScans].sort((a, b) => a - b);
   return [

@@ -167,13 +167,7 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
     hasScripts: random.fork('scripts').chance(0.5),
     clients: Array.from({ length: CLIENTS }, (_, n) => generateClient(random.fork(`client ${n}`), n, each, dcs)),
     ...generateCollections(random.fork('collections'), each, options.hasCollections),
-    ...(options.hasTracking === true && { tracking: { clients: TRACKING_CLIENTS, operations: each } }),
-    ...(options.hasTransactions === true && { transactions: generateTransactions(random.fork('transactions'), each) }),
-    ...(options.hasWatches === true && { watches: { operations: Math.ceil(each / 4) } }),
-    ...(options.hasRanges === true && { ranges: { operations: each } }),
-    ...(options.hasFlushes === true && {
-      flushes: { operations: each, count: FLUSHES, isUnsharded: random.fork('flushes').chance(0.5) },
-    }),
+    ...generateOptionalWorkloads(random, each, options),
   };
   const count = options.faults ?? 14 + (name === 'trickle' ? rounds : Math.floor(lastsMs / MINUTE_MS));
   const takesDisks = options.takesDisks ?? random.fork('disks').chance(0.5);
@@ -230,6 +224,22 @@ function generateTransactions(random: SimRandom, each: number): TransactionWorkl
     operations: Math.ceil(each / 2),
     keys,
     ...(secondDatabase && { secondDatabase }),
+  };
+}
+
+function generateOptionalWorkloads(
+  random: SimRandom,
+  each: number,
+  options: GeneratePlanOptions,
+): Partial<WorkloadPlan> {
+  return {
+    ...(options.hasTracking === true && { tracking: { clients: TRACKING_CLIENTS, operations: each } }),
+    ...(options.hasTransactions === true && { transactions: generateTransactions(random.fork('transactions'), each) }),
+    ...(options.hasWatches === true && { watches: { operations: Math.ceil(each / 4) } }),
+    ...(options.hasRanges === true && { ranges: { operations: each } }),
+    ...(options.hasFlushes === true && {
+      flushes: { operations: each, count: FLUSHES, isUnsharded: random.fork('flushes').chance(0.5) },
+    }),
   };
 }
 

@@ -358,7 +358,9 @@ export class Compactor {
     }
   }
 
-  /** Returns the disk space for the tables of a merge. Their name files need space in proportion to the present ones. */
+  /**
+   * Returns the disk space for the tables of a merge. Their name files need space in proportion to the present ones.
+   */
   #roomBytes(free: number, reservedBytes: number): number {
     const growth = 1 + this.#context.indexBytes() / Math.max(this.#context.versionSet.liveBytes, 1);
     return this.#spaceBudget.availableBytes(free, this.#keepFreeBytes() + reservedBytes * growth) / growth;

@@ -32,6 +32,9 @@ import { type NameScope, tableFilterOf } from './name-range.ts';
 
 const RETRY_MS = 1000;
 
+/** An incomplete index grows only if all of it would leave this much free for merges, as a share of the tables. */
+const SPARE_DISK_SHARE = 0.1;
+
 /** The memory for one job's sort. The budget reserves it twice, for a flush and for one other job. */
 const MAX_SORT_BYTES: number = 64 * 1024 * 1024;
 const SORT_MEMORY_SHARE = 1 / 16;
@@ -49,6 +52,8 @@ export interface KeyIndexStatus {
   readonly sizeBytes: number;
   /** The part of the tables' entries whose files exist, from 0 to 1. */
   readonly progress: number;
+  /** Why a file that is still missing could not be written. It is tried again. */
+  readonly error?: string;
 }
 
 /** The files of one database, by table number. */
@@ -57,6 +62,8 @@ class DatabaseIndex {
   readonly files = new Map<number, NameFileHandle>();
   /** The tables that could not be read. Each is tried again when its holes or marks of damage have changed. */
   readonly damage = new WeakMap<ManifestTable, DamageError>();
+  /** The tables whose last attempt failed for another reason. They wait for the others, and for the retry timer. */
+  readonly failures = new WeakMap<ManifestTable, { readonly error: Error; readonly round: number }>();
   readonly covers: (meta: TableMeta) => boolean;
 
   constructor(db: number) {
@@ -77,6 +84,8 @@ export class KeyIndex {
   #lastJob: Promise<unknown> = Promise.resolve();
   #running: Promise<void> | undefined;
   #retry: Timer | undefined;
+  /** Counts the expiries of `#retry`. */
+  #round = 0;
 
   constructor(context: BackgroundContext, deps: KeyIndexDeps) {
     this.#context = context;
@@ -145,8 +154,10 @@ export class KeyIndex {
 
   /** Writes the files of tables that are about to enter the manifest. A storage failure is left to the next attempt. */
   async addTables(metas: readonly TableMeta[], pace: NameFileJob['pace']): Promise<void> {
-    for (const index of this.#databases.values())
+    for (const index of this.#databases.values()) {
+      if (!this.#canComplete(index)) continue;
       for (const meta of metas.filter(index.covers)) await this.#build(index, { meta, holes: [] }, pace);
+    }
   }
 
   onTableClosed(table: number): void {
@@ -172,10 +183,14 @@ export class KeyIndex {
 
   /** Starts building the missing files. Call this when the tables have changed. */
   wake(): void {
-    if (this.#running !== undefined || this.#retry !== undefined || this.#context.isClosed()) return;
+    if (this.#running !== undefined || this.#context.isClosed()) return;
     for (const index of this.#databases.values()) {
-      const live = this.#lackingTables(index).find(({ placed }) => !index.damage.has(placed));
-      if (live === undefined) continue;
+      const wanted = this.#lackingTables(index).filter(({ placed }) => !index.damage.has(placed));
+      const live = wanted.find(({ placed }) => index.failures.get(placed)?.round !== this.#round);
+      if (live === undefined || !this.#canComplete(index)) {
+        if (wanted.length > 0) this.#retryLater();
+        continue;
+      }
       this.#running = this.#buildInBackground(index, live)
         .finally(() => {
           this.#running = undefined;
@@ -193,20 +208,22 @@ export class KeyIndex {
     this.#databases.clear();
   }
 
+  #retryLater(): void {
+    this.#retry ??= this.#context.clock.setTimer(RETRY_MS, () => {
+      this.#retry = undefined;
+      this.#round += 1;
+      this.wake();
+    });
+  }
+
   async #buildInBackground(index: DatabaseIndex, live: LiveTable): Promise<void> {
-    const { clock, versionSet } = this.#context;
-    const pinned = versionSet.pinTable(live);
+    const pinned = this.#context.versionSet.pinTable(live);
     try {
       const failure = await this.#deps.compactor.paced(() => this.#build(index, live.placed, 'compaction'));
       if (failure instanceof DamageError && failure.path === tableName(live.table.number)) {
         index.damage.set(live.placed, failure);
         this.#deps.blocks.onDamage?.(failure);
-      } else if (failure !== undefined) {
-        this.#retry = clock.setTimer(RETRY_MS, () => {
-          this.#retry = undefined;
-          this.wake();
-        });
-      }
+      } else if (failure !== undefined) index.failures.set(live.placed, { error: failure, round: this.#round });
     } finally {
       pinned.unpin();
     }
@@ -223,7 +240,7 @@ export class KeyIndex {
     const job: NameFileJob = { table: meta.number, db: index.db, holes, pace, settings, sortBytes: this.#sortBytes };
     const noRoom = (): DiskError => new DiskError('full', nameFileName(job), 'there is no room for the key index');
     const run = async (): Promise<void> => {
-      if (!this.#hasRoomFor(meta)) throw noRoom();
+      if (!this.#hasRoomFor(maxFileBytesOf(meta))) throw noRoom();
       const id = await control.run<TableFileId>('names', job);
       if (!isFull()) return this.#open(index, id);
       this.#delete(index, [meta.number]);
@@ -242,10 +259,16 @@ export class KeyIndex {
     return undefined;
   }
 
-  #hasRoomFor({ keyBytes, entries }: TableMeta): boolean {
+  #hasRoomFor(bytes: number): boolean {
     const { disk, isFull, memtables, options } = this.#context;
-    const neededBytes = keyBytes + entries * RECORD_HEADER_BYTES + memtables.usedBytes + options.segmentBytes;
-    return !isFull() && freeDiskBytes(disk) >= neededBytes;
+    return !isFull() && freeDiskBytes(disk) >= bytes + memtables.usedBytes + options.segmentBytes;
+  }
+
+  /** A part of an index is useless, and an index that fills the disk would be deleted and built again forever. */
+  #canComplete(index: DatabaseIndex): boolean {
+    const lackingBytes = sumTableMeta(this.#lackingTables(index), maxFileBytesOf);
+    const spareBytes = SPARE_DISK_SHARE * this.#context.versionSet.liveBytes;
+    return lackingBytes === 0 || this.#hasRoomFor(lackingBytes + spareBytes);
   }
 
   #open(index: DatabaseIndex, id: TableFileId): void {
@@ -292,14 +315,16 @@ export class KeyIndex {
   #statusOf(index: DatabaseIndex): KeyIndexStatus {
     const entriesOf = (tables: readonly LiveTable[]): number => sumTableMeta(tables, (meta) => meta.entries);
     const lacking = this.#lackingTables(index);
-    const next = lacking.find(({ placed }) => !index.damage.has(placed));
+    const [failure] = lacking.flatMap(({ placed }) => index.failures.get(placed) ?? []);
     let state: KeyIndexStatus['state'] = lacking.length === 0 ? 'complete' : 'damaged';
-    if (next !== undefined) state = this.#hasRoomFor(next.placed.meta) ? 'building' : 'disk-full';
+    if (lacking.some(({ placed }) => !index.damage.has(placed)))
+      state = this.#canComplete(index) ? 'building' : 'disk-full';
     return {
       db: index.db,
       state,
       sizeBytes: [...index.files.values()].reduce((sum, { file }) => sum + file.meta.fileBytes, 0),
       progress: 1 - entriesOf(lacking) / Math.max(entriesOf(this.#tablesOf(index)), 1),
+      ...(failure !== undefined && { error: failure.error.message }),
     };
   }
 
@@ -308,4 +333,8 @@ export class KeyIndex {
     for (const { files } of this.#databases.values()) for (const handle of files.values()) sum += of(handle);
     return sum;
   }
+}
+
+function maxFileBytesOf({ keyBytes, entries }: TableMeta): number {
+  return keyBytes + entries * RECORD_HEADER_BYTES;
 }

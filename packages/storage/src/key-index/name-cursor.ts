@@ -83,7 +83,10 @@ export class NameCursor {
   static open(parts: EngineParts, snapshot: Snapshot, scope: NameScope, range: NameRange): NameCursor | undefined {
     const cursor = new NameCursor(parts, snapshot, scope, range);
     const tables = cursor.#tableSources(range);
-    if (tables === undefined) return void cursor.close();
+    if (tables === undefined) {
+      cursor.close();
+      return undefined;
+    }
     const sources = [...cursor.#memtableSources(range), ...tables];
     cursor.#heap = sources.map((source, age) => ({ source, age, isAtEntry: false }));
     for (let at = sources.length >>> 1; at >= 0; at -= 1) cursor.#siftDown(at);

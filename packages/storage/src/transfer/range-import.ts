@@ -79,7 +79,10 @@ export class RangeImport {
     this.#step = 'next';
     if (isOutputUsed) this.#output = this.#nextOutput();
     this.#metas = metas;
-    return metas !== undefined;
+    if (metas === undefined) return false;
+    const { compactor, tables } = this.#engine.parts;
+    await compactor.paced(() => tables.indexTables(metas, 'compaction'));
+    return true;
   }
 
   /**
@@ -113,8 +116,10 @@ export class RangeImport {
   async abandon(): Promise<void> {
     const metas = this.#metas;
     this.#metas = [];
-    if (metas === undefined) await this.#run('abandon', NO_SLICE);
-    else this.#engine.parts.control.remove(metas.map(({ number }) => tableName(number)));
+    if (metas === undefined) return void (await this.#run('abandon', NO_SLICE));
+    const { control, keyIndex } = this.#engine.parts;
+    control.remove(metas.map(({ number }) => tableName(number)));
+    for (const { number } of metas) keyIndex.onTableClosed(number);
   }
 
   async #add(metas: readonly TableMeta[]): Promise<void> {

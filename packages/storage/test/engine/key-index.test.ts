@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
+import { DiskError } from '@torc/base/errors';
 import { SimRandom } from '@torc/sim/random';
 import { listStoredNames } from '@torc/sim/runs/name-listing';
 import type { Engine } from '../../src/engine.ts';
@@ -71,4 +72,24 @@ test('a start replaces the file of another directory, and deletes one without a 
   const engine = await world.open();
   await world.scheduler.runFor(50);
   assert.deepEqual([await list(world, engine), nameFilesIn(world.names())], [['own'], [place]]);
+});
+
+test('a file that cannot be written is reported, and does not hold up the others', async (t) => {
+  const world = new World();
+  const engine = await world.open();
+  for (const db of [0, 1]) await write(world, engine, ['k'], db);
+  const create = world.disk.create.bind(world.disk);
+  const failing = t.mock.method(world.disk, 'create', (path: string) => {
+    if (nameFilesIn([path])[0]?.db === 0) throw new DiskError('io', path, 'no luck');
+    return create(path);
+  });
+  const { keyIndex } = engine.parts;
+  for (const db of [0, 1]) keyIndex.start(db);
+  await world.scheduler.runFor(50);
+  const [first, second] = keyIndex.status();
+  assert.deepEqual([first?.state, second?.state], ['building', 'complete']);
+  assert.match(first?.error ?? '', /no luck/);
+  failing.mock.restore();
+  await world.scheduler.runFor(1100);
+  assert.deepEqual([await list(world, engine), keyIndex.status()[0]?.error], [['k'], undefined]);
 });

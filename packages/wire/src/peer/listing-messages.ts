@@ -53,8 +53,8 @@ export interface ListNamesRequest extends PositionsRequest {
   readonly from: Uint8Array;
   readonly to?: Uint8Array | undefined;
   readonly isReverse: boolean;
-  /** Whether the receiver starts the database's index if it is needed, and waits for it. */
-  readonly startsIndex: boolean;
+  /** If present, the receiver starts the database's index if it is needed, and waits for it this long: u16. */
+  readonly indexWaitMs?: number | undefined;
   /** The maximum number of keys to return: u16. */
   readonly limit: number;
   /** The wanted type's number in a record: u16. */

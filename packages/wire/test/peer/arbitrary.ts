@@ -116,10 +116,9 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
       ...positions,
       from: bytes,
       isReverse: fc.boolean(),
-      startsIndex: fc.boolean(),
       limit: upTo(4096),
     },
-    { to: bytes, type: u16 },
+    { to: bytes, indexWaitMs: u16, type: u16 },
   ),
   'listed-names': fields(
     { kind: only('listed-names'), ...reply, keys: fc.array(bytes, { maxLength: 5 }) },

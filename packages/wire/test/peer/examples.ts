@@ -67,7 +67,7 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     from: asciiBytes('b'),
     to: asciiBytes('d'),
     isReverse: false,
-    startsIndex: true,
+    indexWaitMs: 500,
     limit: 256,
   },
   'listed-names': { kind: 'listed-names', ...reply, keys: [asciiBytes('b')], last: asciiBytes('c') },

@@ -164,8 +164,8 @@ export class JsonView<T, Input = T> {
 
   /**
    * Lists ids and values in the byte order of the ids. For example, `{ reverse: true, limit: 20 }` gives the last
-   * twenty. It skips keys that hold collections. The first call starts the database's key index, unless the prefix has a
-   * hash tag, and waits for it unless `timeoutMs` is given.
+   * twenty. It skips keys that hold collections. The first call starts the database's key index, unless the prefix has
+   * a hash tag, and waits for it, for at most `timeoutMs` if that is given.
    */
   range(options: ViewRangeOptions = {}): Listing<[id: string, value: T]> {
     warnOfIgnoredOptions('range', options, RANGE_OPTIONS);

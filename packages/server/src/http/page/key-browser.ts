@@ -5,6 +5,7 @@ import type { CompiledAclRights } from '@torc/commands/acl/rights';
 import type { KeyMetadata, KeyListPage, KeyListQuery, KeyContentsPage, KeyContentsQuery } from '@torc/dashboard/model';
 import type { Reply } from '@torc/wire/resp/reply';
 import { parseOptionallyQuotedBytes, formatBytesQuotedIfNeeded, printableValue, decodeUtf8 } from '../../bytes-text.ts';
+import { HttpError } from '../http-error.ts';
 import type { RequestCommandRunner } from '../request-command-runner.ts';
 
 const PAGE_KEYS = 25;
@@ -48,7 +49,12 @@ export async function scanPageOfKeys(
   const mayList = rights.allows('torc.range') && rights.readsPrefix(query.db, prefix);
   // The cursor of a scan is a number.
   const listsInOrder = query.cursor === null ? isOrdered && mayList : !/^\d+$/.test(query.cursor);
-  const { keys, cursor } = await (listsInOrder ? keysInOrder(caller, query, glob) : scannedKeys(caller, rights, query));
+  // Another member may have no index, or run an older release.
+  const refused = (error: unknown): undefined => {
+    if (!(error instanceof HttpError) || query.cursor !== null) throw error;
+  };
+  const ordered = listsInOrder ? await keysInOrder(caller, query, glob).catch(refused) : undefined;
+  const { keys, cursor } = ordered ?? (await scannedKeys(caller, rights, query));
   const facts = await factsOf(caller, rights, query.db, keys);
   return { keys: facts.filter((one) => one.type !== 'none'), cursor };
 }
@@ -61,7 +67,8 @@ async function keysInOrder(
   const keys: Uint8Array[] = [];
   let next: Uint8Array | null = parseOptionallyQuotedBytes(cursor ?? '-');
   for (let round = 0; round < SCAN_ROUNDS && keys.length < PAGE_KEYS && next !== null; round += 1) {
-    const options = ['MIN', next, 'COUNT', String(PAGE_KEYS * 2 ** round), ...(type === null ? [] : ['TYPE', type])];
+    const filter = type === null ? [] : ['TYPE', type];
+    const options = ['MIN', next, 'COUNT', String(PAGE_KEYS * 2 ** round), ...filter, 'NOWAIT'];
     const reply = await caller.run(['TORC.RANGE', glob.literalPrefix(), ...options], { db });
     const [after, found] = reply as [Uint8Array | null, Uint8Array[]];
     keys.push(...found.filter((key) => glob.isAll || glob.matches(key, 0, key.length)));
