@@ -36,7 +36,7 @@ test('torc scan lists in order, and torc db and the metrics show the index', asy
   assert.deepEqual([crossed.code, crossed.text], [1, '']);
   assert.match(crossed.err, /bound/);
   assert.match((await sh('torc db')).text, /KEY INDEX.*\n.*complete/);
-  assert.equal(metricValueOf(await scrape(node), 'torc_key_index_built_ratio{db="0"}'), 1);
+  assert.equal(metricValueOf(await scrape(node), 'torc_key_index_built_ratio{db="0",state="complete"}'), 1);
 });
 
 test('HTTP and the key browser page through a prefix', async (t) => {
