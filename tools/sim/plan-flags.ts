@@ -7,6 +7,7 @@ import {
   shouldSeedEvict,
   shouldSeedFlush,
   shouldSeedTrack,
+  shouldSeedFollowFeeds,
   shouldSeedListRanges,
   shouldSeedWatch,
   TRAFFIC_PATTERNS,
@@ -34,6 +35,7 @@ export const PLAN_FLAGS = {
     'add clients whose commands cross slots to every run (default: to one of three)',
   ),
   watches: booleanFlag('--watches', 'add clients that read under WATCH to every run (default: to one of seven)'),
+  feeds: booleanFlag('--feeds', 'add readers of change feeds to every run (default: to one of eleven)'),
   ranges: booleanFlag('--ranges', 'add clients that list keys in order to every run (default: to one of five)'),
   pace: optionalFlag(
     '--pace <name>',
@@ -53,6 +55,7 @@ export function planOptions(seed: number, flags: Values<typeof PLAN_FLAGS>): Par
     hasGroups: flags.groups,
     ...(flags.split && { takesDisks: true }),
     hasOverload: flags.overload,
+    hasFeeds: flags.feeds || shouldSeedFollowFeeds(seed),
     hasRanges: flags.ranges || shouldSeedListRanges(seed),
     hasTracking: tracking || (shouldSeedTrack(seed) && !flushes),
     hasTransactions: transactions || shouldSeedCrossSlots(seed),

@@ -43,6 +43,14 @@ export const EXIT_CODES: readonly ExitCodeRow[] = [
     means: ['at least one key matched', 'no key matched, or the scan failed', USAGE_OR_UNREACHABLE],
   },
   {
+    commands: ['changes'],
+    means: [
+      'with `--no-follow`, all changes were printed',
+      'there is no feed, or the cursor is invalid',
+      USAGE_OR_UNREACHABLE,
+    ],
+  },
+  {
     commands: ['export'],
     means: [
       'the file has everything',

@@ -60,6 +60,7 @@ const ENTRIES: readonly Entry[] = [
   { name: 'put', group: KEYS, load: async () => (await import('./commands/put.ts')).putCommand() },
   { name: 'del', group: KEYS, load: async () => (await import('./commands/del.ts')).delCommand() },
   { name: 'scan', group: KEYS, load: async () => (await import('./commands/scan.ts')).scanCommand() },
+  { name: 'changes', group: KEYS, load: async () => (await import('./commands/changes.ts')).changesCommand() },
   { name: 'explain', group: KEYS, load: async () => (await import('./commands/explain.ts')).explainCommand() },
   { name: 'export', group: DATA, load: async () => (await import('./commands/export.ts')).exportCommand() },
   { name: 'backup', group: DATA, load: async () => (await import('./commands/backup.ts')).backupCommand() },

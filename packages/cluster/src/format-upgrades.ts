@@ -12,7 +12,7 @@ import type { GossipedMemberStatus } from './gossip/messages.ts';
 import { pendingShardingLayoutSwitchOf } from './layout/change-state.ts';
 import { needsReplicaVotes, usesReplicaVotes, withReplicaVotes } from './quorum/replica-votes-label.ts';
 import { allowsTransactions, withTransactions } from './transactions/topology-format.ts';
-import { MIN_FORMAT_FOR_REPLICA_MOVES, type Topology } from './topology/topology.ts';
+import { MIN_FORMAT_FOR_FEEDS, MIN_FORMAT_FOR_REPLICA_MOVES, type Topology } from './topology/topology.ts';
 
 export interface FormatUpgrade {
   /** The protocol number that every member needs. */
@@ -29,7 +29,7 @@ export interface FormatUpgrade {
   readonly when: 'first-use' | ((topology: Topology, down: ReadonlySet<number>) => boolean);
 }
 
-export type FormatName = 'collections' | 'transactions' | 'ring-votes';
+export type FormatName = 'collections' | 'transactions' | 'feeds' | 'ring-votes';
 
 export const FORMAT_UPGRADES: Readonly<Record<FormatName, FormatUpgrade>> = {
   collections: {
@@ -46,6 +46,13 @@ export const FORMAT_UPGRADES: Readonly<Record<FormatName, FormatUpgrade>> = {
     addTo: withTransactions,
     when: 'first-use',
   },
+  feeds: {
+    minProtocol: 6,
+    isSupportedBy: allowsFeeds,
+    isIn: allowsFeeds,
+    addTo: (topology) => ({ ...withTransactions(topology), formatNumber: MIN_FORMAT_FOR_FEEDS }),
+    when: 'first-use',
+  },
   'ring-votes': {
     minProtocol: 5,
     isIn: usesReplicaVotes,
@@ -57,6 +64,10 @@ export const FORMAT_UPGRADES: Readonly<Record<FormatName, FormatUpgrade>> = {
       needsReplicaVotes(topology, down),
   },
 };
+
+export function allowsFeeds({ formatNumber }: Pick<Topology, 'formatNumber'>): boolean {
+  return formatNumber >= MIN_FORMAT_FOR_FEEDS;
+}
 
 /** The lowest protocol number that a member of a ring with this topology may have. */
 export function minProtocolOf(topology: Topology): number {

@@ -22,6 +22,7 @@ import { DEL_COMMANDS } from './keys/del.ts';
 import { EXPIRE_COMMANDS } from './keys/expire.ts';
 import { FLUSH_COMMANDS } from './keys/flush.ts';
 import { KEYS_COMMANDS } from './keys/keys.ts';
+import { torcFeed } from './feed/feed.ts';
 import { object } from './keys/object.ts';
 import { RENAME_COMMANDS } from './keys/rename.ts';
 import { torcRange } from './keys/range.ts';
@@ -69,7 +70,7 @@ export const DATA_COMMANDS: readonly Command[] = [
   ...defineCommandGroup('bitmap', [...BIT_COMMANDS, ...BITFIELD_COMMANDS, bitop]),
   ...defineCommandGroup('generic', [...DEL_COMMANDS, ...EXPIRE_COMMANDS, ...RENAME_COMMANDS, ...TTL_COMMANDS, object]),
   ...defineCommandGroup('generic', [...FLUSH_COMMANDS, ...KEYS_COMMANDS, ...SORT_COMMANDS, scan, swapdb]),
-  ...defineCommandGroup('generic', [...DUMP_COMMANDS, restore, torcRange, torcScan]),
+  ...defineCommandGroup('generic', [...DUMP_COMMANDS, restore, torcFeed, torcRange, torcScan]),
   ...defineCommandGroup('list', LIST_COMMANDS),
   ...defineCommandGroup('sorted-set', SORTED_SET_COMMANDS),
   ...defineCommandGroup('geo', [...GEOADD_COMMANDS, ...GEOSEARCH_COMMANDS]),

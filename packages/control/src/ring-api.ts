@@ -9,6 +9,7 @@ import type { PeerLinkStats } from '@torc/ring/peers/peers';
 import type { ReplicaRecovery } from '@torc/ring/replication/recovery/replica-recovery';
 import { WaitCommandReplicaCounter } from '@torc/ring/replication/wait-command-replica-counter';
 import type { MembershipChangeStatus } from '@torc/ring/membership/change-results';
+import type { FeedEdit, FeedQuery, FeedShare } from '@torc/wire/peer/feed-messages';
 import type { RequestCounts } from '@torc/ring/routing/request-counts';
 import type { ScannedKeys, ScanPageRequest } from '@torc/ring/scan/ring-scan';
 import type { RecoveryState } from '@torc/ring/membership/recovery-status';
@@ -123,6 +124,15 @@ export class RingApi {
   /** Counts a database's keys, including expired ones that are still stored. */
   countKeys(request: Omit<PositionsToRead, 'deadlineMs'>): Promise<number | RejectedOutcome> {
     return this.#member.keyCounts.count({ ...request, deadlineMs: this.#deadlineMs() });
+  }
+
+  editFeed(db: number, edit: FeedEdit): Promise<RejectedOutcome | undefined> {
+    return this.#member.feeds.edit(db, edit, this.#deadlineMs());
+  }
+
+  /** See `RingFeeds.read`. */
+  readFeed(db: number, query: FeedQuery, timeoutMs?: number): Promise<readonly FeedShare[] | RejectedOutcome> {
+    return this.#member.feeds.read(db, query, this.#deadlineMs(timeoutMs));
   }
 
   /** Describes a key's partition, each replica's record, and the result of a read at this level. */
@@ -351,7 +361,7 @@ export class RingApi {
     return localKeyFilter(this.#member.ring.topology, this.actor);
   }
 
-  #deadlineMs(): number {
-    return this.#clock.monotonicMs() + this.options.deadlineMs;
+  #deadlineMs(timeoutMs: number = this.options.deadlineMs): number {
+    return this.#clock.monotonicMs() + timeoutMs;
   }
 }

@@ -8,7 +8,7 @@
 import { assert } from '@torc/base/assert';
 import { DiskError, Refusal } from '@torc/base/errors';
 import { DEFAULT_TREE_SIZE_LIMITS, type TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
-import { FIRST_COLLECTION_PAGE_BUCKET } from '@torc/storage/key';
+import { feedBucketOf, MAX_DATABASE_NUMBER } from '@torc/storage/key';
 import type { TombstonePurgeRule } from '@torc/storage/compaction/purge-rule';
 import { Engine } from '@torc/storage/engine';
 import type { EnginePorts } from '@torc/storage/engine-parts';
@@ -31,6 +31,7 @@ import { Waiters } from './blocking/waiters.ts';
 import { ClientWaits } from './blocking/waits.ts';
 import { recordBudgetFlags } from './eviction/budget-flags.ts';
 import { EvictionSettings } from './eviction/eviction-settings.ts';
+import { ChangeFeeds } from './feed/change-feeds.ts';
 import { Evictor } from './eviction/evictor.ts';
 import { ExpirySweep } from './expiry/expiry-sweep.ts';
 import { DefaultLevels } from './levels/default-levels.ts';
@@ -84,6 +85,7 @@ export async function composeNode(
   // first writes would be rejected.
   if (parts.engine.isMemoryFull && !parts.engine.isFull) await parts.engine.flush();
   await markUsageUnknownIfIncomplete(parts, entry?.topology);
+  if (role.isStandalone) await renewFeedsAfterLoss(parts, options);
   const { maxmemory: flags } = options;
   if (flags !== undefined && entry?.withholdsFlags === true) recordBudgetFlags(flags, parts.engine);
   else if (flags !== undefined) await parts.evictor.settings.applyFlags(flags, parts.engine);
@@ -111,7 +113,7 @@ export async function composeNode(
   );
   assert(node.identity.actor === actor || entry === undefined, 'this disk belongs to another member');
   if (prepareFirst !== undefined) (await prepare(prepareFirst))();
-  for (const part of [parts.sweep, parts.collector, parts.flushCollector, parts.evictor]) part.begin();
+  for (const part of [parts.sweep, parts.collector, parts.flushCollector, parts.evictor, parts.feeds]) part.begin();
   return node;
 }
 
@@ -189,7 +191,7 @@ export async function composeNodeParts(
   const recordStore = newRecordStore({ ports, engine, stamps, clock, workMemory }, options, actor);
   const keyChanges = new KeyChanges({ clock: ports.clock, expiryClock: clock, recordStore });
   if (role.isStandalone)
-    engine.setPurgeRule(() => standaloneForgetRule({ engine, clock, recordStore, broker, keyChanges }));
+    engine.setPurgeRule(() => standaloneForgetRule({ engine, clock, recordStore, broker, keyChanges, buckets }));
   if (!role.isStandalone) recordStore.clockSaver.disable();
   const turnBudget = new TurnBudget(ports.clock, ports.probe, (sinceMs) => pacer.served(sinceMs));
   const scheduler = new CommandScheduler(ports.clock, turnBudget);
@@ -219,7 +221,10 @@ export async function composeNodeParts(
   const waits = new ClientWaits({ clock: ports.clock, probe: ports.probe, actor, waiters });
   const flushCollector = new FlushedRecordCollector({ ports, engine, pacer, backgroundWriter });
   connectFlushMarks({ ports, engine, recordStore, stamps, flushCollector }, role);
+  const feedDeps = { ports, buckets, clock, engine, pacer, recordStore, stamps, backgroundWriter };
+  const feeds = new ChangeFeeds({ ...feedDeps, random: ports.random.fork('feeds') });
   const flushMarkWriter = new FlushMarkWriter({
+    feeds,
     ports,
     engine,
     recordStore,
@@ -232,9 +237,19 @@ export async function composeNodeParts(
   });
   const [keyspace, uses] = [new Keyspace(recordStore), new MultiSlotUsageRecord(ports, buckets)];
   const store = { engine, recordStore, keyspace, keyLocks, stamps, clock, expirer, backgroundWriter, flushMarkWriter };
-  const background = { pacer, sweep, collector, flushCollector, evictor };
+  const background = { pacer, sweep, collector, flushCollector, evictor, feeds };
   const serving = { turnBudget, scheduler, workMemory, waiters, waits, broker, keyChanges, levels, uses };
   return { ...store, ...background, ...serving, ports, identity: { actor, boot }, limits, buckets, advice };
+}
+
+/** A reader may have fetched a value that is now lost, and no entry would name its key again. */
+async function renewFeedsAfterLoss({ buckets, engine, feeds }: NodeParts, options: NodeOptions): Promise<void> {
+  const { salvage, syncEveryMs } = options.engine;
+  const { lastStop } = engine.recovery;
+  if (!feeds.any || !(salvage || lastStop === 'checkpoint' || (lastStop === 'crash' && syncEveryMs > 0))) return;
+  const renewals = buckets.map(({ db }) => feeds.editAll(db, { action: 'renew', keepSeconds: 0 }));
+  engine.commitNow();
+  await Promise.all(renewals);
 }
 
 function connectFlushMarks(
@@ -282,8 +297,8 @@ function recordStart(engine: Engine, { actor, boot }: NodeIdentity): void {
 function checkBuckets({ buckets }: NodeOptions): void {
   for (const { name, db } of buckets) {
     assert(
-      Number.isInteger(db) && db >= 0 && db < FIRST_COLLECTION_PAGE_BUCKET,
-      `bucket ${name}: number must be 0 to 16383`,
+      Number.isInteger(db) && db >= 0 && db <= MAX_DATABASE_NUMBER,
+      `bucket ${name}: number must be 0 to ${MAX_DATABASE_NUMBER}`,
     );
   }
 }
@@ -358,17 +373,18 @@ function ceilingsIn(engine: Engine, clock: ExpiryClock): TimestampUpperBoundStor
  * no WATCH needs. Members of a ring must agree on a timestamp: see `tombstone-horizon.ts`.
  */
 async function standaloneForgetRule(
-  parts: Pick<NodeParts, 'engine' | 'clock' | 'recordStore' | 'broker' | 'keyChanges'>,
+  parts: Pick<NodeParts, 'engine' | 'clock' | 'recordStore' | 'broker' | 'keyChanges' | 'buckets'>,
 ): Promise<TombstonePurgeRule> {
-  const { engine, clock, recordStore, broker, keyChanges } = parts;
+  const { engine, clock, recordStore, broker, keyChanges, buckets } = parts;
   const wallMs = clock.wallMs();
   const horizon = (await persistExpiryClock(engine, wallMs)) ? recordStore.purged.standaloneHorizon() : 0;
   // Dropping an expired value in a compaction causes no keyspace event, no invalidation and no update of the live
   // bytes. If any of those is needed, the value is left to background expiry, unless the disk is full.
   const hasEvents = (broker.eventClasses & EXPIRY_EVENT_FLAGS) !== 0;
   const keepsExpired = (hasEvents || keyChanges.isActive || engine.reportsLiveBytes) && !engine.isFull;
-  // Pending flush marks count the visible keys, and would not notice one that compaction drops.
-  if (keepsExpired || engine.flushMarks.any) return { horizon, wallMs: 0 };
+  // Pending flush marks count the visible keys, and would not notice one that compaction drops. Nor would a feed.
+  const hasFeed = buckets.some(({ db }) => engine.valueCount(feedBucketOf(db)) > 0);
+  if (keepsExpired || engine.flushMarks.any || hasFeed) return { horizon, wallMs: 0 };
   keyChanges.reset('expiry');
   return { horizon, wallMs };
 }

@@ -10,6 +10,7 @@ import type { Bucket } from './bucket.ts';
 import type { PageGarbageCollector } from './collector/collector.ts';
 import type { FlushedRecordCollector } from './collector/flushed-record-collector.ts';
 import type { MultiSlotUsageRecord } from './usage/multi-slot-usage-record.ts';
+import type { ChangeFeeds } from './feed/change-feeds.ts';
 import type { Evictor } from './eviction/evictor.ts';
 import type { DefaultLevels } from './levels/default-levels.ts';
 import type { ExpirySweep } from './expiry/expiry-sweep.ts';
@@ -69,6 +70,7 @@ export interface NodeParts {
   readonly collector: PageGarbageCollector;
   readonly flushMarkWriter: FlushMarkWriter;
   readonly flushCollector: FlushedRecordCollector;
+  readonly feeds: ChangeFeeds;
   readonly evictor: Evictor;
   readonly levels: DefaultLevels;
   readonly broker: Broker;

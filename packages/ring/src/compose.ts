@@ -8,7 +8,7 @@ import {
 } from '@torc/base/ports/transport';
 import { protocolFeatures } from '@torc/base/protocol';
 import { PeerSilenceDetector } from '@torc/cluster/failure/detector';
-import { MIN_FORMAT_FOR_TRANSACTIONS, type Topology } from '@torc/cluster/topology/topology';
+import { MIN_FORMAT_FOR_FEEDS, type Topology } from '@torc/cluster/topology/topology';
 import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
 import type { NodeParts } from '@torc/node/node-parts';
 import type { RecordStore } from '@torc/node/store/record-store';
@@ -59,6 +59,7 @@ import { LeaderWriteScope } from './routing/leader-write-scope.ts';
 import { Router } from './routing/router.ts';
 import { ScriptBroadcast } from './routing/script-broadcast.ts';
 import { type PageDeps, PageSources } from './scan/page-sources.ts';
+import { RingFeeds } from './feed/ring-feeds.ts';
 import { RingCount } from './scan/ring-count.ts';
 import { RingNames } from './scan/ring-names.ts';
 import { RingScan } from './scan/ring-scan.ts';
@@ -68,7 +69,7 @@ import { TransactionHost } from './transactions/transaction-host.ts';
 import { TransactionRecordMerger } from './transactions/record-merger.ts';
 
 /** The newest version of the cluster's topology format that this node supports. */
-const FORMAT_NUMBER = MIN_FORMAT_FOR_TRANSACTIONS;
+const FORMAT_NUMBER = MIN_FORMAT_FOR_FEEDS;
 
 export interface ComposedRing {
   readonly parts: RingParts;
@@ -499,11 +500,12 @@ function ringView({ engine, identity, ports, recordStore, stamps }: NodeParts, f
   return ring;
 }
 
-function listingsOf(deps: PageDeps): Pick<RingParts, 'scans' | 'names' | 'keyCounts'> {
+function listingsOf(deps: PageDeps): Pick<RingParts, 'scans' | 'names' | 'keyCounts' | 'feeds'> {
   const sources = new PageSources(deps);
   return {
     scans: new RingScan(deps, sources),
     names: new RingNames(deps, sources),
     keyCounts: new RingCount(deps, sources),
+    feeds: new RingFeeds(deps, sources),
   };
 }

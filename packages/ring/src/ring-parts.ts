@@ -25,6 +25,7 @@ import { TombstoneHorizon } from './replication/tombstone-horizon.ts';
 import type { LeaderPlacementPolicy, NoMajorityPolicy, CommandRunner } from './request.ts';
 import { Router } from './routing/router.ts';
 import { ScriptBroadcast } from './routing/script-broadcast.ts';
+import type { RingFeeds } from './feed/ring-feeds.ts';
 import type { RingCount } from './scan/ring-count.ts';
 import type { RingNames } from './scan/ring-names.ts';
 import type { RingScan } from './scan/ring-scan.ts';
@@ -97,6 +98,7 @@ export interface RingParts {
   readonly scans: RingScan;
   readonly names: RingNames;
   readonly keyCounts: RingCount;
+  readonly feeds: RingFeeds;
   readonly reports: PeerDashboardReports;
   /** Starts replication and routing. `runner` executes the commands that are routed to this member. */
   begin(runner: CommandRunner): void;

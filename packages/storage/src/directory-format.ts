@@ -14,6 +14,7 @@ import {
 export class DirectoryFormat {
   #version: number;
   readonly #log: CommitLog;
+  readonly #waiting: { readonly minVersion: number; readonly listener: () => void }[] = [];
   readonly #raiseManifestVersion: (version: number) => void;
 
   constructor(version: number, log: CommitLog, raiseManifestVersion: (version: number) => void) {
@@ -32,6 +33,13 @@ export class DirectoryFormat {
     this.#version = version;
     this.#log.raiseVersion(version);
     this.#raiseManifestVersion(version);
+    for (const { minVersion, listener } of this.#waiting.splice(0)) this.whenAtLeast(minVersion, listener);
+  }
+
+  /** Calls `listener` once, now or in the middle of the write that raises the version that far. */
+  whenAtLeast(minVersion: number, listener: () => void): void {
+    if (this.#version >= minVersion) listener();
+    else this.#waiting.push({ minVersion, listener });
   }
 
   /** Raises the version as far as the record at offset `at` requires. Call it before the record is logged. */

@@ -53,7 +53,25 @@ export function flushMarkBucketOf(db: number): number {
 }
 
 export function isFlushMarkBucket(bucket: number): boolean {
-  return bucket >= FIRST_FLUSH_MARK_BUCKET && bucket < FIRST_RESERVED_BUCKET_NUMBER;
+  return bucket >= FIRST_FLUSH_MARK_BUCKET && bucket < FIRST_FEED_BUCKET;
+}
+
+/** The change feed of database `db` is stored in the bucket `FIRST_FEED_BUCKET + db`. */
+export const FIRST_FEED_BUCKET = 0xe000;
+
+export const MAX_DATABASE_NUMBER: number = FIRST_RESERVED_BUCKET_NUMBER - FIRST_FEED_BUCKET - 1;
+
+export function feedBucketOf(db: number): number {
+  return FIRST_FEED_BUCKET + db;
+}
+
+export function isFeedBucket(bucket: number): boolean {
+  return bucket >= FIRST_FEED_BUCKET && bucket < FIRST_RESERVED_BUCKET_NUMBER;
+}
+
+/** Returns all buckets of a database, in ascending order. */
+export function bucketsOfDatabase(db: number): number[] {
+  return [db, collectionPageBucketOf(db), transactionBucketOf(db), flushMarkBucketOf(db), feedBucketOf(db)];
 }
 
 /** Whether the bucket holds the keys or the pages of a database. */
@@ -63,6 +81,8 @@ export function isDataBucket(bucket: number): boolean {
 
 /** Returns the database to which the records of a bucket belong. */
 export function databaseOfBucket(bucket: number): number {
+  if (bucket < FIRST_COLLECTION_PAGE_BUCKET) return bucket;
+  if (isFeedBucket(bucket)) return bucket - FIRST_FEED_BUCKET;
   if (isFlushMarkBucket(bucket)) return bucket - FIRST_FLUSH_MARK_BUCKET;
   if (isTransactionBucket(bucket)) return bucket - FIRST_TRANSACTION_BUCKET;
   return isCollectionPageBucket(bucket) ? bucket - FIRST_COLLECTION_PAGE_BUCKET : bucket;

@@ -6,9 +6,10 @@ import { COLLECTION_RECORD_FORMAT_VERSION } from '@torc/base/record/codec';
 import type { RecordPatchView } from '@torc/base/record/patch';
 import type { CommitLog } from './commit-log/commit-log.ts';
 import { KEY_COUNT_UNCHANGED } from './commit-log/entry.ts';
+import { FORMAT_VERSION_WITH_FEEDS } from './commit-log/frame.ts';
 import type { DirectoryFormat } from './directory-format.ts';
 import type { EngineParts } from './engine-parts.ts';
-import { type EngineKey, isFlushMarkBucket, KEY_PREFIX_BYTES } from './key.ts';
+import { isFeedBucket, type EngineKey, isFlushMarkBucket, KEY_PREFIX_BYTES } from './key.ts';
 import type { LiveBytesReporter } from './live-bytes.ts';
 import type { Memtable } from './memtable/memtable.ts';
 import {
@@ -81,6 +82,7 @@ export class PointWriter {
     const batch = this.#log.openBatch;
     const words = memtable.wordsOf(ref);
     if (words.getUint8(recordAt) === COLLECTION_RECORD_FORMAT_VERSION) this.#format.allowRecord(words, recordAt);
+    if (isFeedBucket(key.bucket)) this.#format.raise(FORMAT_VERSION_WITH_FEEDS);
     const concernsFlush = this.#flushMarks.any || isFlushMarkBucket(key.bucket);
     const stored = concernsFlush ? this.#noteForFlush(ref, key, view, change) : change;
     this.#log.append(stored, words, memtable.keyAt(ref), recordAt, end);

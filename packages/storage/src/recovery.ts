@@ -9,6 +9,7 @@ import type { MemtableWithCommitLogRange } from './maintenance/batch-rollback.ts
 import type { EntrySink } from './commit-log/entry.ts';
 import type { LogFilePorts, LogFile } from './commit-log/log-file.ts';
 import {
+  CHECKPOINT_MANIFEST,
   checkpointName,
   checkpointNumbers,
   isTemporaryName,
@@ -34,6 +35,8 @@ import type { VersionSet } from './version/version-set.ts';
 export interface RecoveryReport {
   /** Whether the directory was empty. */
   readonly fresh: boolean;
+  /** `checkpoint` means that the directory is a copy of one, which no engine has opened before. */
+  readonly lastStop: 'clean' | 'crash' | 'checkpoint';
   readonly tables: number;
   readonly segments: number;
   readonly batches: number;
@@ -103,7 +106,9 @@ export function recoverEngine(
   );
   if (isUnflushed) countAll(sink.memtable, counts);
   removeStale(ports, contents.tables, floor, firstRetainedSegment(contents.state, floor));
-  const report = {
+  const cleanStop = found.numbers.at(-1) === CHECKPOINT_MANIFEST ? 'checkpoint' : 'clean';
+  const report: RecoveryReport = {
+    lastStop: contents.cleanEnd === undefined ? 'crash' : cleanStop,
     fresh: recovered.numbers.length === 0 && floor === 0 && log.batches === 0,
     tables: contents.tables.size,
     segments: log.segments,

@@ -55,6 +55,8 @@ export const STATE_MAXMEMORY_FLAGS_GIVEN = 18;
  */
 export const STATE_DATA_LOSS_MS = 19;
 export const STATE_DATA_LOSS_PARTITIONS = 20;
+/** How often a member has learned of lost writes since it last invalidated the cursors of all change feeds. */
+export const STATE_LOSSES_SINCE_FEED_RENEWAL = 21;
 /** The record of a member that was restored from a copy of its directory. All are 0 if there is none. */
 export const STATE_RESTORE_MS = 32;
 export const STATE_RESTORE_COPY_MS = 33;

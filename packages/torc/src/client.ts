@@ -56,6 +56,7 @@ export type {
   BatchResult,
   EvalOptions,
   GetOptions,
+  KeyChangesOptions,
   KeysOptions,
   PutOptions,
   ScanOptions,
@@ -71,6 +72,8 @@ export type {
   JsonPutOptions,
   JsonView,
   UpdateOptions,
+  ValueChange,
+  ViewChangesOptions,
   ViewRangeOptions,
 } from '@torc/client/api/views/json-view';
 export type { ExpiryOptions, PutManyOptions } from '@torc/client/api/views/backend';
@@ -97,6 +100,8 @@ export type {
   StreamRangeOptions,
   StreamView,
 } from '@torc/client/api/views/stream-view';
+export type { ChangesOptions, FeedOptions } from '@torc/client/api/changes';
+export type { ChangePage, KeyChange } from '@torc/client/api/feed-follower';
 export type { Listing, ListingOptions } from '@torc/client/api/key-range';
 export type { Bounds } from '@torc/client/api/views/bounds';
 export type { SkipOptions } from '@torc/client/api/views/skip-invalid';

@@ -14,6 +14,7 @@ const PRINTED: Readonly<Record<string, readonly string[]>> = {
   'issue-tracker': ['embedded', 'ring', 'connection'].map(
     (form) => `${form}: #45 to #26, #25 to #6, #5 to #1; by Ada: #20 #40; closed 000020`,
   ),
+  'sqlite-copy': ['after the listing: pen 2, lamp 30', 'after resuming: pen 2, tea 5'],
   'shopping-cart': [
     'before the cut: 1 book, 1 pen',
     'siblings after it: 2',

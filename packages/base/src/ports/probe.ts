@@ -206,6 +206,19 @@ export const PLANTED_BUGS = [
   'range-passes-slowest-source',
   'range-lists-foreign-keys',
   'range-checks-before-waiting',
+  'feed-read-before-commit',
+  'feed-names-in-later-entry',
+  'feed-batch-cut-before-names',
+  'feed-skips-idle-logs',
+  'feed-heads-only-for-partitions',
+  'feed-ignores-head-ids',
+  'feed-trims-cursor-entry',
+  'feed-deposed-leader-resyncs',
+  'feed-omits-hints',
+  'feed-omits-flush',
+  'feed-reread-from-copy',
+  'feed-cursor-after-listing',
+  'feed-cursor-saved-early',
 ] as const;
 
 export type PlantedBug = (typeof PLANTED_BUGS)[number];

@@ -1,10 +1,13 @@
-/** `torc db`: lists the databases, and changes their layouts, budgets and levels. */
+/** `torc db`: lists the databases, and changes their layouts, budgets, levels and feeds. */
 import process from 'node:process';
+import { durationText } from '@torc/base/quantity-text';
+import { ErrorReply } from '@torc/wire/resp/reply';
 import { Argument, Command, Option } from 'commander';
 import type { DatabaseStatus, ShardingLayout } from '@torc/server/status';
 import { shardingLayoutChangeProblems } from '@torc/server/health/database-text';
 import { EVICTION_POLICIES, MAX_BUDGET_BYTES } from '@torc/server/serve-defaults';
 import { parseDatabaseList } from '@torc/server/settings/database-list';
+import { sendCommandToNode } from '../ask-node.ts';
 import { sendAdminCommandForJson, MembershipChangePoller } from '../membership-changes/ask-changes.ts';
 import {
   affectedCommandsText,
@@ -26,7 +29,16 @@ import { addExamples } from '../command-help.ts';
 
 const LAYOUTS = { shard: 'sharded', unshard: 'unsharded' } as const satisfies Record<string, ShardingLayout>;
 
-type Action = keyof typeof LAYOUTS | 'list' | 'cancel' | 'clear-uses' | 'cache' | 'uncache' | 'levels';
+type Action =
+  | keyof typeof LAYOUTS
+  | 'list'
+  | 'cancel'
+  | 'clear-uses'
+  | 'cache'
+  | 'uncache'
+  | 'levels'
+  | 'feed'
+  | 'unfeed';
 type DbFlags = NodeConnectionFlags & {
   readonly force: boolean;
   readonly wait: boolean;
@@ -35,19 +47,30 @@ type DbFlags = NodeConnectionFlags & {
   readonly read?: string;
   readonly write?: string;
   readonly timeout?: number;
+  readonly keep?: number;
 };
 
 const DEFAULT_POLICY = 'allkeys-lru';
 
 export function dbCommand(): Command {
   const command = new Command('db')
-    .summary('list the databases, or change their layouts, budgets and levels')
+    .summary('list the databases, or change their layouts, budgets, levels and feeds')
     .description(
-      'List the databases, or change their layouts while they serve. A sharded database spreads its keys over all nodes. An unsharded database has one leader and must fit on one disk, but transactions and scripts can use any of its keys. "cache" gives a database its own size budget and eviction policy, in place of maxmemory, and "uncache" removes them. "levels" sets its default consistency levels.',
+      'List the databases, or change their layouts while they serve. A sharded database spreads its keys over all nodes. An unsharded database has one leader and must fit on one disk, but transactions and scripts can use any of its keys. "cache" gives a database its own size budget and eviction policy, in place of maxmemory, and "uncache" removes them. "levels" sets its default consistency levels. "feed" starts its change feed, and "unfeed" stops it.',
     )
     .addArgument(
       new Argument('[action]')
-        .choices(['list', ...Object.keys(LAYOUTS), 'cancel', 'clear-uses', 'cache', 'uncache', 'levels'])
+        .choices([
+          'list',
+          ...Object.keys(LAYOUTS),
+          'cancel',
+          'clear-uses',
+          'cache',
+          'uncache',
+          'levels',
+          'feed',
+          'unfeed',
+        ])
         .default('list'),
     )
     .argument('[databases]', 'database numbers, such as 3, 1-15 or 1,4-6', parseDatabasesArgument)
@@ -66,6 +89,7 @@ export function dbCommand(): Command {
       'for "levels", "cache" and "uncache": wait this long for every member to store the change, and fail if one has not',
       parseDuration,
     )
+    .option('--keep <time>', 'for "feed": how long changes are kept (default: 24h)', parseDuration)
     .option('--force', 'shard a database although it has run commands that would then fail', false)
     .option('--no-wait', 'exit as soon as the change has started')
     .option('--json', 'print the output as JSON', false);
@@ -81,6 +105,8 @@ export function dbCommand(): Command {
       ['torc db levels 15 --write strict', 'reject its writes without a majority'],
       ['torc db levels 15 --read strict --timeout 1m', 'fail unless every member has the level within a minute'],
       ['torc db levels 15 --read default --write default', 'use the levels of each node again'],
+      ['torc db feed 15 --keep 6h', 'log the names of its changed keys, for torc changes'],
+      ['torc db unfeed 15', 'stop doing so'],
     ],
     notes: [
       'A change of layout needs every member to be up, and continues if you interrupt this command. Clients wait once or twice, usually for well under a second. "cancel" ends a change that has not taken effect. After a change, the ring may be unable to return to an earlier release.',
@@ -96,6 +122,7 @@ function run(action: Action, list: string | undefined, flags: DbFlags, command: 
     command.error('error: --max and --policy belong to torc db cache');
   if (flags.timeout !== undefined && levels.length === 0 && action !== 'cache' && action !== 'uncache')
     command.error('error: --timeout belongs to changes with torc db levels, cache and uncache');
+  if (action !== 'feed' && flags.keep !== undefined) command.error('error: --keep belongs to torc db feed');
   if (action === 'list' && list !== undefined) command.error('error: torc db list takes no databases');
   if (action === 'list' || (action === 'levels' && levels.length === 0))
     return runAndPrintExpectedErrors(() => show(flags, ['LIST']));
@@ -104,6 +131,7 @@ function run(action: Action, list: string | undefined, flags: DbFlags, command: 
   if (action === 'clear-uses') return runAndPrintExpectedErrors(() => show(flags, ['CLEARUSES', list]));
   if (action === 'uncache') return runAndPrintExpectedErrors(() => changeSettings(flags, 'UNCACHE', list));
   if (action === 'levels') return runAndPrintExpectedErrors(() => changeSettings(flags, 'LEVELS', list, ...levels));
+  if (action === 'feed' || action === 'unfeed') return runAndPrintExpectedErrors(() => editFeeds(flags, action, list));
   if (action === 'cache') {
     const { max, policy = DEFAULT_POLICY } = flags;
     if (max === undefined)
@@ -142,6 +170,18 @@ async function changeSettings(flags: DbFlags, action: string, list: string, ...v
   return pending.length > 0 && flags.timeout !== undefined ? 1 : 0;
 }
 
+async function editFeeds(flags: DbFlags, action: 'feed' | 'unfeed', list: string): Promise<number> {
+  const keep = flags.keep === undefined ? [] : ['KEEP', String(Math.ceil(flags.keep / 1000))];
+  const words = action === 'feed' ? ['START', ...keep] : ['STOP'];
+  for (const db of parseDatabaseList(list)) {
+    const reply = await sendCommandToNode({ ...flags, db }, ['TORC.FEED', ...words]);
+    if (!(reply instanceof ErrorReply)) continue;
+    process.stderr.write(`torc: database ${db}: ${reply.text}\n`);
+    return 1;
+  }
+  return show(flags, ['LIST']);
+}
+
 async function change(flags: DbFlags, list: string, layout: ShardingLayout): Promise<number> {
   const wanted = parseDatabaseList(list);
   const begun = await sendAdminCommandForJson<readonly DatabaseStatus[]>(flags, 'TORC.DB', 'LAYOUT', list, layout);
@@ -176,7 +216,7 @@ function listText(all: readonly DatabaseStatus[]): string {
     ...shardingWarnings(all),
     ...shardingLayoutChangeProblems(all.filter(({ isClosed }) => isClosed).map(({ db }) => db)),
   ];
-  const sections = [affectedCommandsText, budgetsText, levelsText, keyIndexText].map((text) => text(all));
+  const sections = [affectedCommandsText, budgetsText, levelsText, keyIndexText, feedsText].map((text) => text(all));
   return `${renderTable(rows)}\n${notes.join('\n')}\n${sections.join('')}`;
 }
 
@@ -200,6 +240,18 @@ function keyIndexText(all: readonly DatabaseStatus[]): string {
     return [{ DB: db, 'KEY INDEX': keyIndex.state, BUILT: built, SIZE: sizeCell(keyIndex.sizeBytes) }];
   });
   return rows.length === 0 ? '' : `\n${renderTable(rows)}\nEach node has its own key index. These are this node's.\n`;
+}
+
+function feedsText(all: readonly DatabaseStatus[]): string {
+  const rows = all.flatMap(({ db, feed }) => {
+    if (feed === undefined) return [];
+    const [keep, oldest] = [feed.keepSeconds || null, feed.ageSeconds].map((time) =>
+      time === null ? '-' : durationText(time),
+    );
+    return [{ DB: db, FEED: feed.state, KEEP: keep, SIZE: sizeCell(feed.sizeBytes), OLDEST: oldest }];
+  });
+  const note = 'SIZE is that of one copy, before compression. Repeat torc db feed or unfeed for a partial feed.';
+  return rows.length === 0 ? '' : `\n${renderTable(rows)}\n${note}\n`;
 }
 
 function levelsText(all: readonly DatabaseStatus[]): string {

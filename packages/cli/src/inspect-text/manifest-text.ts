@@ -1,5 +1,5 @@
 /** Formats the report of `torc inspect` on a manifest: its resulting state, and each edit. */
-import { databaseOfBucket, isFlushMarkBucket } from '@torc/storage/key';
+import { databaseOfBucket, isFeedBucket, isFlushMarkBucket } from '@torc/storage/key';
 import type { ManifestContents, VersionEdit } from '@torc/storage/manifest/edit';
 import type { ManifestReport } from '@torc/storage/inspect/manifest-report';
 import {
@@ -92,11 +92,11 @@ function contentsLines({ tables, logFloor, nextTable, state, cleanEnd, counts }:
   const numbers = [...state].map(
     ([name, value]) => `${STATE_TEXTS.get(name) ?? `entry ${name}`} ${stateText(name, value)}`,
   );
-  const values = [...counts].map(([bucket, count]) =>
-    isFlushMarkBucket(bucket)
-      ? `${count} pending flush marks in database ${databaseOfBucket(bucket)}`
-      : `${count} in database ${bucket}`,
-  );
+  const values = [...counts].map(([bucket, count]) => {
+    if (isFeedBucket(bucket)) return `${count} records of the change feed of database ${databaseOfBucket(bucket)}`;
+    if (isFlushMarkBucket(bucket)) return `${count} pending flush marks in database ${databaseOfBucket(bucket)}`;
+    return `${count} in database ${bucket}`;
+  });
   return [
     `${countWithNounText(tables.size, 'table')}, next table number ${nextTable}; log replay starts at segment ${logFloor}`,
     `node state before log replay: ${numbers.length === 0 ? 'none' : numbers.join(', ')}`,

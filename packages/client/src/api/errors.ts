@@ -75,3 +75,10 @@ export function indexProgressOf(error: unknown): number | undefined {
     error instanceof TorcError ? /the key index of .* is being built \((\d+) %\)/.exec(error.message) : null;
   return match === null ? undefined : Number(match[1]);
 }
+
+const TRANSIENT_CODES: ReadonlySet<TorcErrorCode> = new Set(['unavailable', 'timed-out', 'busy', 'full']);
+
+/** Whether a read that has failed with this error may succeed later. */
+export function isTransient(error: unknown): error is TorcError {
+  return error instanceof TorcError && TRANSIENT_CODES.has(error.code);
+}

@@ -7,7 +7,7 @@ import type { NodeBuffer } from './bytes.ts';
 import type { CallOptions } from './call.ts';
 import { cancellable } from './cancellable.ts';
 import { Deadline } from './deadline.ts';
-import { TorcError, type TorcErrorCode } from './errors.ts';
+import { isTransient, TorcError } from './errors.ts';
 import { type KnownOptions, warnOfIgnoredOptions } from './options.ts';
 import { closedError, type StoreCalls } from './store-calls.ts';
 
@@ -17,8 +17,6 @@ const POLL_MS = { tracked: 5000, untracked: 250 };
 const TRACKING_START_MS = 1000;
 /** Without a leader, a node reports a change after every read. The interval between such reads grows to this. */
 const MAX_SPACING_MS = 100;
-
-const TRANSIENT: ReadonlySet<TorcErrorCode> = new Set(['unavailable', 'timed-out', 'busy', 'full']);
 
 type Probe<T> = () => Promise<T | undefined>;
 
@@ -52,7 +50,7 @@ export class KeyWait {
     const early = shortcut && (await outcomeOf(shortcut)).found;
     if (early !== undefined) return early;
     for (let round = 0; ; round += 1) {
-      this.#check();
+      throwIfEnded(this.#calls, this.#signal);
       const nextRoundMs = this.#calls.clock.monotonicMs() + Math.min(MAX_SPACING_MS, 2 ** round - 1);
       let onChange = (): void => {};
       const changed = new Promise<void>((resolve) => (onChange = resolve));
@@ -77,40 +75,47 @@ export class KeyWait {
     return Math.max(0, this.#endMs - this.#calls.clock.monotonicMs());
   }
 
-  #check(): void {
-    if (this.#calls.isClosed) throw closedError();
-    if (this.#signal?.aborted === true) {
-      throw new TorcError('aborted', 'the call was aborted', { cause: this.#signal.reason });
-    }
+  #race<T>(ms: number, event?: Promise<T>): Promise<T | undefined> {
+    return waitUnlessEnded(this.#calls, this.#signal, Math.min(ms, this.#leftMs), event);
   }
+}
 
-  /** Waits for `event` for at most `ms`. Throws if the store is closed or the signal fires. */
-  async #race<T>(ms: number, event?: Promise<T>): Promise<T | undefined> {
-    this.#check();
-    const { clock, closeListeners } = this.#calls;
-    const result = await new Promise<T | undefined>((resolve) => {
-      const finish = (value?: T): void => {
-        timer.cancel();
-        closeListeners.delete(interrupt);
-        this.#signal?.removeEventListener('abort', interrupt);
-        resolve(value);
-      };
-      const interrupt = (): void => finish();
-      const timer = clock.setTimer(Math.min(ms, this.#leftMs), interrupt);
-      closeListeners.add(interrupt);
-      this.#signal?.addEventListener('abort', interrupt);
-      void event?.then(finish);
-    });
-    this.#check();
-    return result;
-  }
+/** Waits for `event` for at most `ms`. Throws if the store is closed or the signal fires. */
+export async function waitUnlessEnded<T = void>(
+  calls: StoreCalls,
+  signal: AbortSignal | undefined,
+  ms: number,
+  event?: Promise<T>,
+): Promise<T | undefined> {
+  throwIfEnded(calls, signal);
+  const { clock, closeListeners } = calls;
+  const result = await new Promise<T | undefined>((resolve) => {
+    const finish = (value?: T): void => {
+      timer.cancel();
+      closeListeners.delete(interrupt);
+      signal?.removeEventListener('abort', interrupt);
+      resolve(value);
+    };
+    const interrupt = (): void => finish();
+    const timer = clock.setTimer(ms, interrupt);
+    closeListeners.add(interrupt);
+    signal?.addEventListener('abort', interrupt);
+    void event?.then(finish);
+  });
+  throwIfEnded(calls, signal);
+  return result;
+}
+
+function throwIfEnded(calls: StoreCalls, signal: AbortSignal | undefined): void {
+  if (calls.isClosed) throw closedError();
+  if (signal?.aborted === true) throw new TorcError('aborted', 'the call was aborted', { cause: signal.reason });
 }
 
 async function outcomeOf<T>(probe: Probe<T>): Promise<{ readonly found?: T | undefined; readonly error?: TorcError }> {
   try {
     return { found: await probe() };
   } catch (error) {
-    if (error instanceof TorcError && TRANSIENT.has(error.code)) return { error };
+    if (isTransient(error)) return { error };
     throw error;
   }
 }

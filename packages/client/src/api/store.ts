@@ -3,6 +3,8 @@
  * copies arguments, and handles contexts, siblings, timeouts and abort signals.
  */
 import { groupBy } from '@torc/base/group-by';
+import { CHANGES_OPTIONS, changesOf, type ChangesOptions, FEED_OPTIONS, type FeedOptions } from './changes.ts';
+import type { ChangePage, KeyChange } from './feed-follower.ts';
 import { expiringIncrementWords } from './views/atomic/scripts.ts';
 import { type IncrementOptions, runTransaction, type Transaction } from './views/atomic/transaction.ts';
 import { bufferOf, bytesOf, bytesToMapKey, type Bytes, type NodeBuffer, isByteArray } from './bytes.ts';
@@ -22,7 +24,7 @@ import { closedError, StoreCalls } from './store-calls.ts';
 import { Subscription } from './subscription.ts';
 import { EXPIRY_OPTIONS, type KeyCommand, type PutManyOptions, WRITE_OPTIONS } from './views/backend.ts';
 import type { Bounds } from './views/bounds.ts';
-import { durationWord, entriesOf, expiryWords, integerWord, nameBytes } from './views/command-words.ts';
+import { countWord, durationWord, entriesOf, expiryWords, integerWord, nameBytes } from './views/command-words.ts';
 import { HashView } from './views/hash-view.ts';
 import { type EncodedViewOptions, JsonCodec, type ViewOptions } from './views/codec/json-codec.ts';
 import { JsonView } from './views/json-view.ts';
@@ -97,6 +99,13 @@ const GET_OPTIONS: KnownOptions<GetOptions> = { resolver: 'other', ...CALL_OPTIO
 const UPDATE_OPTIONS: KnownOptions<Omit<PutOptions, 'context'>> = { id: 'other', ...WRITE_OPTIONS };
 const PUT_OPTIONS: KnownOptions<PutOptions> = { context: 'other', ...UPDATE_OPTIONS };
 const INCREMENT_OPTIONS: KnownOptions<IncrementOptions> = { expiresInMs: 'other', ...CALL_OPTIONS };
+/** The options of `Store.changes`. */
+export interface KeyChangesOptions extends ChangesOptions {
+  /** Only keys that begin with this. */
+  readonly prefix?: Bytes | undefined;
+}
+
+const KEY_CHANGES_OPTIONS: KnownOptions<KeyChangesOptions> = { prefix: 'other', ...CHANGES_OPTIONS };
 const SCAN_OPTIONS: KnownOptions<ScanOptions> = { prefix: 'other', ...CALL_OPTIONS };
 const KEYS_OPTIONS: KnownOptions<KeysOptions> = { type: 'other', ...LISTING_OPTIONS };
 const EVAL_OPTIONS: KnownOptions<EvalOptions> = { keys: 'other', args: 'other', ...CALL_OPTIONS };
@@ -315,6 +324,32 @@ export class Store {
       const request = { prefix: bytesOf('prefix', options.prefix ?? ''), type: options.type, options, keyOf };
       return { calls: this.#calls, request, fetch };
     }, options.cursor);
+  }
+
+  /** Starts the database's change feed, or changes how long it keeps its entries. */
+  async startFeed(options: FeedOptions = {}): Promise<void> {
+    warnOfIgnoredOptions('startFeed', options, FEED_OPTIONS);
+    const keep = options.keepSeconds === undefined ? [] : ['KEEP', countWord('keepSeconds', options.keepSeconds)];
+    await this.#calls.sendToAnyNode(['TORC.FEED', 'START', ...keep], options);
+  }
+
+  /** Stops the database's change feed. The loops of its readers fail. */
+  async stopFeed(options: CallOptions = {}): Promise<void> {
+    warnOfIgnoredOptions('stopFeed', options, CALL_OPTIONS);
+    await this.#calls.sendToAnyNode(['TORC.FEED', 'STOP'], options);
+  }
+
+  /** Like `JsonView.changes`, for the names of keys of all types. Read their values at the level `strict`. */
+  changes(options: KeyChangesOptions = {}): AsyncGenerator<ChangePage<KeyChange<NodeBuffer>>, void, undefined> {
+    warnOfIgnoredOptions('changes', options, KEY_CHANGES_OPTIONS);
+    return changesOf(options, () => ({
+      calls: this.#calls,
+      prefix: bytesOf('prefix', options.prefix ?? ''),
+      fetch: async (all) => ({
+        fetched: all.map(({ event, key }) => ({ event, key: Buffer.from(key) })),
+        count: all.length,
+      }),
+    }));
   }
 
   /** Checks whether a write that failed with `UnknownOutcome` was applied. Pass the `id` of that error. */

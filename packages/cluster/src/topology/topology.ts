@@ -220,6 +220,9 @@ export const MIN_FORMAT_FOR_REPLICATION_CHANGES = 7;
 /** The first value of `Topology.formatNumber` in which a ring may store intents and commit records. */
 export const MIN_FORMAT_FOR_TRANSACTIONS = 8;
 
+/** The first value of `Topology.formatNumber` in which a database may have a change feed. */
+export const MIN_FORMAT_FOR_FEEDS = 9;
+
 /** Thrown for an invalid topology or edit. Nothing was changed. */
 export class TopologyError extends Error {
   override readonly name = 'TopologyError';

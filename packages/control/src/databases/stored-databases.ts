@@ -1,7 +1,7 @@
 /** Measures what one node stores in each database. It reads nothing from disk. */
 import { estimateRangeBytes, estimateSmallRangeBytes } from '@torc/storage/compaction/range-size';
 import type { Engine } from '@torc/storage/engine';
-import { collectionPageBucketOf, flushMarkBucketOf, transactionBucketOf, keyRangeOfBucket } from '@torc/storage/key';
+import { bucketsOfDatabase, collectionPageBucketOf, keyRangeOfBucket } from '@torc/storage/key';
 import { type BucketSize, estimateBucketSizes } from '@torc/storage/memtable/bucket-sizes';
 import type { NodeDatabaseStats } from '@torc/wire/peer/database-messages';
 
@@ -11,9 +11,9 @@ export function storedDatabaseSizes(engine: Engine, databases: readonly number[]
   const memtables = [active, ...frozen].map(({ memtable }) => estimateBucketSizes(memtable));
   return databases.map((db) => {
     const keys = engine.keyCount(db);
-    // A database with an intent is not empty: a renamed key may exist only there. Neither is one with a pending flush.
-    const buckets = [...dataBucketsOf(db), transactionBucketOf(db), flushMarkBucketOf(db)];
-    const records = sumOf(buckets, (bucket) => engine.valueCount(bucket));
+    // A database with an intent is not empty: a renamed key may exist only there. Neither is one with a pending flush
+    // or a feed.
+    const records = sumOf(bucketsOfDatabase(db), (bucket) => engine.valueCount(bucket));
     const bytes =
       keys === 0
         ? tableBytesOfDatabase(engine, db)

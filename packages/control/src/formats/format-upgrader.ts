@@ -3,7 +3,7 @@ import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { FORMAT_UPGRADES, type FormatName, type FormatUpgrade } from '@torc/cluster/format-upgrades';
 import { type Topology, usesTopologyVoting } from '@torc/cluster/topology/topology';
 import { runInBackground } from '@torc/storage/background-errors';
-import { FORMAT_VERSION_OF_RELEASE_0_4 } from '@torc/storage/commit-log/frame';
+import { FORMAT_VERSION_OF_RELEASE_0_4, FORMAT_VERSION_WITH_FEEDS } from '@torc/storage/commit-log/frame';
 import type { NodeParts } from '@torc/node/node-parts';
 import type { PickNodeDependencies } from '@torc/ring/shared-parts';
 import type { PendingFormat } from '@torc/node/store/pending-formats';
@@ -52,9 +52,10 @@ export function beginFormatUpgrades(
     ring.onChange(update);
     peers.handlers.onRound(() => upgrader.round());
   }
-  // A founder may have stored paged strings or flush marks as a standalone node, which was their first use.
+  // A founder may have stored paged strings, flush marks or a feed as a standalone node, which was their first use.
   peers.handlers.onRound(() => {
-    if (engine.formatVersion >= FORMAT_VERSION_OF_RELEASE_0_4) void pending.transactions?.attemptIfPossible();
+    if (engine.formatVersion >= FORMAT_VERSION_WITH_FEEDS) void pending.feeds?.attemptIfPossible();
+    else if (engine.formatVersion >= FORMAT_VERSION_OF_RELEASE_0_4) void pending.transactions?.attemptIfPossible();
   });
   return upgraders;
 }

@@ -6,6 +6,7 @@ import {
   unshardedDatabases,
 } from '@torc/cluster/topology/database-layout';
 import { placementClassNamed, type Bucket } from '@torc/cluster/topology/topology';
+import type { FeedStatus } from '@torc/node/feed/feed-totals';
 import type { DatabaseMultiSlotUsage } from '@torc/node/usage/multi-slot-usage-record';
 import type { BudgetStatus } from '@torc/node/eviction/budget';
 import type { Levels } from '@torc/node/levels/default-levels';
@@ -42,6 +43,8 @@ export interface DatabaseStatus {
   readonly levels?: Partial<Levels>;
   /** The database's key index on the node that was asked. Absent if it has none. */
   readonly keyIndex?: Pick<KeyIndexStatus, 'state' | 'sizeBytes' | 'progress'>;
+  /** Only in `TORC.DB LIST`. Absent if the database has no change feed, or if one of its leaders has not answered. */
+  readonly feed?: FeedStatus;
   /** The members that have not confirmed the database's current levels or budget. Absent if there are none. */
   readonly pendingMembers?: readonly string[];
   /** Present while a change of the layout is unfinished. */

@@ -1,6 +1,7 @@
 /**
  * Flushes a database's part of a partition by writing flush marks (`docs/internals/flushes.md`). Locks, budgets,
- * blocked clients and tracking normally learn of each deleted key. No key is written here, so they are told directly.
+ * blocked clients, feeds and tracking normally learn of each deleted key. No key is written here, so they are told
+ * directly.
  *
  * 1. The marks' stamp exceeds the stamps of all stored records, and is below those of all later writes on any node
  *    that has a mark. A record is therefore hidden if and only if it was stored before the flush.
@@ -12,7 +13,16 @@ import type { NodeParts } from '../node-parts.ts';
 
 type Deps = Pick<
   NodeParts,
-  'backgroundWriter' | 'engine' | 'evictor' | 'keyChanges' | 'keyLocks' | 'ports' | 'recordStore' | 'stamps' | 'waiters'
+  | 'backgroundWriter'
+  | 'engine'
+  | 'evictor'
+  | 'feeds'
+  | 'keyChanges'
+  | 'keyLocks'
+  | 'ports'
+  | 'recordStore'
+  | 'stamps'
+  | 'waiters'
 >;
 
 export class FlushMarkWriter {
@@ -36,7 +46,7 @@ export class FlushMarkWriter {
    * `Refusal`, nothing was deleted.
    */
   write(groups: SlotGroupRange, partition: number | undefined): void {
-    const { engine, evictor, keyLocks, ports, recordStore, waiters } = this.#deps;
+    const { engine, evictor, feeds, keyLocks, ports, recordStore, waiters } = this.#deps;
     const place = { bucket: groups.db, position: groups.first * POSITIONS_PER_SLOT_GROUP };
     if (!ports.probe.planted('flush-marks-ignore-intents')) recordStore.slotLocks.requireFlushable(place);
     const stamp = this.#nextStamp();
@@ -46,6 +56,7 @@ export class FlushMarkWriter {
     for (const lock of keyLocks.all)
       if (lock.partition === partition && lock.mayCoverDatabase(groups.db)) lock.close('outdated');
     evictor.onFlush(groups.db, place.position);
+    if (!ports.probe.planted('feed-omits-flush')) feeds.writer.noteAll(groups.db, place.position);
     waiters.examineAll(groups.db);
   }
 

@@ -15,10 +15,11 @@ import type { EngineKey } from '@torc/storage/key';
 export type KeyWriteCause = 'write' | 'expiry' | 'absence';
 
 /** The key is valid only during the call. A listener must not write. */
-export type KeyWriteListener = (key: EngineKey) => void;
+export type KeyWriteListener = (key: EngineKey, cause: KeyWriteCause) => void;
 
 /** The listeners in the order in which they are called, and the causes that each receives. */
 const LISTENERS = [
+  { name: 'feed', causes: ['write', 'expiry'] },
   { name: 'tracking', causes: ['write', 'expiry'] },
   { name: 'swap', causes: ['write'] },
   { name: 'locks', causes: ['write', 'absence'] },
@@ -71,6 +72,6 @@ export class KeyWriteSignal {
   }
 
   #notify(key: EngineKey, cause: KeyWriteCause): void {
-    for (const { causes, listener } of this.#active) if (causes.includes(cause)) listener(key);
+    for (const { causes, listener } of this.#active) if (causes.includes(cause)) listener(key, cause);
   }
 }

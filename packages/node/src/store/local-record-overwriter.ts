@@ -27,9 +27,16 @@ export class LocalRecordOverwriter {
   /**
    * Replaces the key's record with `from[start, end)`. `knownChange` is the resulting change in the number of stored
    * values. Without it the old record must be read, which may throw `NEEDS_DISK_ERROR`, so call this inside
-   * `withLoaded`.
+   * `withLoaded`. With it, the old record is assumed to have `oldBytes`.
    */
-  put(key: EngineKey, from: Uint8Array, start: number, end: number, knownChange?: number): void {
+  put(
+    key: EngineKey,
+    from: Uint8Array,
+    start: number,
+    end: number,
+    knownChange?: number,
+    oldBytes: number = end - start,
+  ): void {
     const engine = this.#engine;
     if (from !== this.#from) {
       this.#from = from;
@@ -39,7 +46,7 @@ export class LocalRecordOverwriter {
     if (isLogEntry && engine.overwrite(key, this.#words, end)) return;
     const view = this.#view;
     if (knownChange !== undefined)
-      view.assume(engine.memtable.find(key), knownChange === KEY_COUNT_INCREMENT ? 0 : end - start);
+      view.assume(engine.memtable.find(key), knownChange === KEY_COUNT_INCREMENT ? 0 : oldBytes);
     const change =
       knownChange ?? this.#changeOf(key, this.#find(key) === true, !winningSiblingIsTombstone(from, start));
     const ref = engine.stage(key, view, end - start, view.from === RECORD_FROM_ACTIVE_MEMTABLE);

@@ -36,6 +36,8 @@ export class RunningCommand {
   expired: EngineKey[] | undefined;
   /** Called if the commit log is about to write its current batch to disk in the middle of this command. */
   onCut: () => void = () => {};
+  /** Called before a command ends, and before each log batch is written. Its writes belong to that command or batch. */
+  beforeCommit: ((isBatch: boolean) => void) | undefined;
   readonly #engine: Engine;
   readonly #maxBytes: number;
   readonly #range = { ...byteRangeOfRecordChanges(new Uint8Array(0)) };
@@ -54,6 +56,7 @@ export class RunningCommand {
     this.#engine = engine;
     this.#maxBytes = maxBytes;
     engine.beforeBatch(() => {
+      this.beforeCommit?.(true);
       if (!this.isActive) return;
       this.onCut();
       this.#copy(this.#take());
@@ -79,6 +82,7 @@ export class RunningCommand {
    */
   end(): RecordChangesByteRange | undefined {
     if (this.#engine.flushMarks.any) this.#engine.flushMarks.saveKeyCounts();
+    this.beforeCommit?.(false);
     this.sentStamp = 0;
     this.isActive = false;
     const range = this.#take();
@@ -136,6 +140,11 @@ export class RunningCommand {
       'value-too-long',
       `on a ring, a command or transaction may change at most ${this.#maxBytes} bytes; nothing was written`,
     );
+  }
+
+  /** The bytes that the current command may still write. */
+  get roomBytes(): number {
+    return this.isActive ? this.#maxBytes - this.#writtenBytes : Infinity;
   }
 
   wrote(bytes: number): void {

@@ -2,6 +2,7 @@
  * Remembers that a lost or outdated disk held the only replica of some partitions. They resume with the data that is
  * left, so nothing else would show the loss. The record stays until the operator accepts it with `torc recover`.
  */
+import { noteLostWritesForFeeds } from '@torc/node/feed/loss-count';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Engine } from '@torc/storage/engine';
 import { STATE_DATA_LOSS_MS, STATE_DATA_LOSS_PARTITIONS } from '@torc/storage/state-variable-ids';
@@ -24,7 +25,9 @@ export function recordDataLoss(engine: Engine, { classes }: Topology, actor: num
     .flatMap(({ placements }) => placements)
     .map(({ replicas }) => replicas.filter(({ counted }) => counted))
     .filter((voters) => voters.length === 1 && voters[0]?.actor === actor).length;
-  return partitions === 0 || store(engine, { timeMs, partitions });
+  if (partitions === 0) return true;
+  noteLostWritesForFeeds(engine);
+  return store(engine, { timeMs, partitions });
 }
 
 /** Returns false if the disk is full. */

@@ -1,8 +1,8 @@
 /**
  * The partitions of a ring as the replication protocol numbers them. Each placement class (a group of databases with
  * the same replication settings) has its own partitions, and all are numbered in one sequence. A database has a
- * bucket for its keys, and one each for the pages of its collections, for transactions and for flush marks. All have
- * the same partitions.
+ * bucket for its keys, and one each for the pages of its collections, for transactions, for flush marks and for its
+ * feed. All have the same partitions.
  */
 import { assert } from '@torc/base/assert';
 import { readU32BigEndian } from '@torc/base/bytes';
@@ -34,9 +34,7 @@ import {
   readBucketFromKeyPrefix,
   databaseOfBucket,
   type KeyRange,
-  collectionPageBucketOf,
-  flushMarkBucketOf,
-  transactionBucketOf,
+  bucketsOfDatabase,
   keyRangeOfRingPositions,
 } from '@torc/storage/key';
 
@@ -64,8 +62,8 @@ export class Partitions {
   /** Whether the voters have allowed commands across slots. */
   readonly allowsTransactions: boolean;
   /**
-   * The buckets of all databases, in ascending order. Those for transactions and flush marks are always included,
-   * because a replica can receive such a record before the topology that allows it.
+   * The buckets of all databases, in ascending order. Those for transactions, flush marks and feeds are always
+   * included, because a replica can receive such a record before the topology that allows it.
    */
   readonly buckets: readonly number[];
   /** The running attempt to switch a database's layout, if there is one. */
@@ -85,12 +83,7 @@ export class Partitions {
     this.bits = topology.partitionBits;
     this.databases = topology.buckets.map(({ db }) => db);
     this.allowsTransactions = allowsTransactions(topology);
-    this.buckets = [
-      ...this.databases,
-      ...this.databases.map(collectionPageBucketOf),
-      ...this.databases.map(transactionBucketOf),
-      ...this.databases.map(flushMarkBucketOf),
-    ];
+    this.buckets = this.databases.flatMap(bucketsOfDatabase).sort((a, b) => a - b);
     this.attempt = pendingShardingLayoutSwitchOf(topology);
     this.#rangeBits = targetPartitionBits(topology);
     this.#topology = topology;

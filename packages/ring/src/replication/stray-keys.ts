@@ -11,7 +11,7 @@ import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import { lastShardingLayoutSwitchOf } from '@torc/cluster/layout/change-state';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Engine } from '@torc/storage/engine';
-import { collectionPageBucketOf, flushMarkBucketOf, transactionBucketOf } from '@torc/storage/key';
+import { bucketsOfDatabase } from '@torc/storage/key';
 import { STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS } from '@torc/storage/state-variable-ids';
 
 /** Returns the databases that have local keys or pages, and whose layout differs between the topologies. */
@@ -29,11 +29,7 @@ export function databasesWithOldShardingLayoutKeys(engine: Engine, before: Topol
 export function nonEmptyDatabases(engine: Engine, { buckets }: Topology): number[] {
   return buckets
     .map(({ db }) => db)
-    .filter((db) =>
-      [db, collectionPageBucketOf(db), transactionBucketOf(db), flushMarkBucketOf(db)].some(
-        (bucket) => engine.valueCount(bucket) > 0,
-      ),
-    );
+    .filter((db) => bucketsOfDatabase(db).some((bucket) => engine.valueCount(bucket) > 0));
 }
 
 /** Call before `next` is stored. Throws a `DiskError` if the note cannot be written. */

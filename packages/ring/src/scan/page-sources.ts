@@ -43,6 +43,13 @@ export interface PositionsToRead {
   readonly deadlineMs: number;
 }
 
+interface AskAllOptions {
+  /** While a source reports that it is working, the deadline moves, up to this long from the start. */
+  readonly maxWaitMs?: number | undefined;
+  /** Whether the replies of only some sources are a result. */
+  readonly suffices?: (replies: readonly ReplyBody[]) => boolean;
+}
+
 /** The positions that one node serves. */
 export interface Share extends AskedPositions {
   readonly actor: number;
@@ -105,11 +112,10 @@ export class PageSources {
 
   /**
    * Asks all sources of the positions until they answer in the same attempt, and resolves to their replies. The
-   * requests need protocol 6. While a source reports that it is working, the deadline moves, up to `maxWaitMs` from
-   * now.
+   * requests need protocol 6.
    */
   async askAll(
-    read: PositionsToRead & { readonly maxWaitMs?: number | undefined },
+    read: PositionsToRead & AskAllOptions,
     requestOf: (share: AskedPositions, sources: number) => SourceRequest,
   ): Promise<readonly ReplyBody[] | RejectedOutcome> {
     const { clock, peers } = this.#deps;
@@ -131,7 +137,8 @@ export class PageSources {
       const ask = ({ actor, ...share }: Share): Promise<ReplyBody | undefined> =>
         this.ask(actor, requestOf(share, shares.length), deadlineMs);
       const replies = await Promise.all(shares.map(ask));
-      if (replies.every((reply) => reply !== undefined && reply.kind !== 'refused')) return replies;
+      const answers = replies.flatMap((reply) => (reply === undefined || reply.kind === 'refused' ? [] : [reply]));
+      if (answers.length === replies.length || read.suffices?.(answers) === true) return answers;
       for (const reply of replies) {
         if (reply?.kind !== 'refused') continue;
         const code = FINAL_REFUSALS[reply.code];
@@ -219,6 +226,7 @@ export class PageSources {
 /** Returns the reply of a source whose read has thrown, or rethrows an unexpected error. */
 function refusalOfFailedRead(error: unknown): ReplyBody {
   if (error instanceof DamageError) return refusalReply('damaged', error.message);
+  if (error instanceof Refusal && error.code === 'disk-full') return refusalReply('disk-full', error.message);
   if (error instanceof DiskError || error instanceof Refusal) return refusalReply('stopped', error.message);
   throw error;
 }

@@ -32,9 +32,9 @@ export interface SourceDeps extends PickNodeDependencies<'clock' | 'ring' | 'sta
 export class SourceCheck {
   /** Identifies this node's terms in the partitions, as of the first successful `begin`. */
   terms: string | undefined;
+  partitions: readonly number[] = [];
   readonly #deps: SourceDeps;
   readonly #ask: AskedPositions;
-  #partitions: readonly number[] = [];
 
   constructor(deps: SourceDeps, ask: AskedPositions) {
     this.#deps = deps;
@@ -53,7 +53,7 @@ export class SourceCheck {
   /** Call in the turn in which the data is read, or its snapshot taken. Returns `isHere`. */
   begin(): boolean {
     if (!this.isHere) return false;
-    if (this.terms === undefined) this.#partitions = partitionsOf(this.#deps, this.#ask);
+    if (this.terms === undefined) this.partitions = partitionsOf(this.#deps, this.#ask);
     this.terms ??= this.#termsNow();
     return true;
   }
@@ -62,13 +62,13 @@ export class SourceCheck {
   async confirm(deadlineMs: number, last: number = LAST_POSITION): Promise<boolean> {
     if (this.#ask.fromAnyReplica) return true;
     const lastPartition = this.#deps.leaders.partitions.at(this.#ask.bucket, last) ?? Infinity;
-    const read = this.#partitions.filter((partition) => partition <= lastPartition);
+    const read = this.partitions.filter((partition) => partition <= lastPartition);
     const confirmed = await Promise.all(read.map((one) => confirmPartitionHasLeader(this.#deps, one, deadlineMs)));
     return confirmed.every(Boolean) && this.#termsNow() === this.terms;
   }
 
   #termsNow(): string {
-    return JSON.stringify(this.#partitions.map((partition) => this.#deps.leaders.leadership?.termOf(partition)));
+    return JSON.stringify(this.partitions.map((partition) => this.#deps.leaders.leadership?.termOf(partition)));
   }
 }
 

@@ -2,6 +2,7 @@
 import type { CommandTable } from '@torc/commands/table/command-table';
 import { addCommandRoutes } from './commands/command-routes.ts';
 import type { HttpApp } from './context.ts';
+import { addChangesRoute } from './keys/changes-route.ts';
 import { addKeyRoutes } from './keys/key-routes.ts';
 import { addRangeRoute } from './keys/range-route.ts';
 import { addScanRoute } from './keys/scan-route.ts';
@@ -12,6 +13,7 @@ export function addApiRoutes(app: HttpApp, table: CommandTable, version: string)
   addKeyRoutes(app);
   addScanRoute(app);
   addRangeRoute(app);
+  addChangesRoute(app);
   addCommandRoutes(app, table);
   registerErrorResponses(app);
   app.openAPIRegistry.registerComponent('securitySchemes', 'basic', { type: 'http', scheme: 'basic' });

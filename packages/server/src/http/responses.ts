@@ -64,3 +64,10 @@ function adviceHeadersFor({ status, code, message }: HttpError): HeaderFields {
   const delayMs = Number(/ retry-after-ms=(\d{1,9})/.exec(message)?.[1] ?? 0);
   return { 'retry-after': String(Math.max(1, Math.ceil(delayMs / 1000))) };
 }
+
+/** `x-accel-buffering` keeps nginx from holding events back. */
+export const EVENT_STREAM_HEADERS: Readonly<Record<string, string>> = {
+  ...SECURITY_HEADERS,
+  'content-type': 'text/event-stream',
+  'x-accel-buffering': 'no',
+};

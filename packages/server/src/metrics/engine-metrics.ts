@@ -43,6 +43,16 @@ export const ENGINE_METRICS: readonly Metric[] = defineMetrics({
     help: 'Collections that wait to be checked for pages to free.',
     read: ({ collector }) => collector.queuedCollections,
   },
+  torc_feed_bytes: {
+    help: 'Uncompressed size of the change feed in the partitions that this node leads. It is renewed every 30 s.',
+    labels: ['db'],
+    read: ({ feeds }) => [...feeds].map(([db, { sizeBytes }]): Sample => [{ db: String(db) }, sizeBytes]),
+  },
+  torc_feed_age_seconds: {
+    help: 'Age of the oldest entry of the change feed in the partitions that this node leads, or 0.',
+    labels: ['db'],
+    read: ({ feeds }) => [...feeds].map(([db, { ageSeconds }]): Sample => [{ db: String(db) }, ageSeconds ?? 0]),
+  },
   torc_flush_pending_databases: {
     help: 'Databases in which this node still stores records that FLUSHDB or FLUSHALL has deleted.',
     read: ({ flush }) => flush.pendingDatabases,

@@ -21,6 +21,7 @@ import { FinalFaults } from './episodes/final-faults.ts';
 import { SettingChanges } from './episodes/setting-changes.ts';
 import { EvictionWorkload } from './eviction/eviction-workload.ts';
 import type { FaultKind } from './fault-plan.ts';
+import { FeedWorkload } from './feed/workload.ts';
 import { FLUSH_WORLD_OPTIONS, FlushWorkload } from './flush-workload.ts';
 import { FaultInjector, type FaultInjectorHost } from './fault-injector.ts';
 import { flushAndCompactAllMembers, stopNodesWhosePeersAllLeft, convergenceProblems } from './convergence.ts';
@@ -99,6 +100,7 @@ export class ClusterRun {
   readonly #flushes: FlushWorkload | undefined;
   readonly #watches: WatchWorkload | undefined;
   readonly #ranges: RangeWorkload | undefined;
+  readonly #feeds: FeedWorkload | undefined;
   readonly #overloads: OverloadEpisodes | undefined;
   readonly #violations: string[] = [];
   readonly #scans: ScanResult[] = [];
@@ -153,6 +155,7 @@ export class ClusterRun {
     this.#flushes = flushes && new FlushWorkload(plan, flushes, this.#world, random.fork('flushes'));
     this.#watches = watches && new WatchWorkload(this.#world, random.fork('watches'));
     this.#ranges = plan.workload.ranges && new RangeWorkload(this.#world, this.log, random.fork('ranges'));
+    this.#feeds = plan.workload.feeds && new FeedWorkload(plan, this.#world, random.fork('feeds'));
     this.#tracking =
       tracking &&
       new TrackingWorkload(this.#world, tracking.clients, random.fork('tracking'), (what) =>
@@ -235,9 +238,14 @@ export class ClusterRun {
     const clients = plan.workload.clients.map((client) => this.#createClient(client));
     const layouts = new SimShardingOperator(world, this.#random.fork('layouts'));
     if (plan.layoutEveryMs !== undefined) layouts.begin(plan.layoutEveryMs);
-    const running = [...clients, this.#collections, this.#eviction, this.#transactions, this.#flushes].flatMap(
-      (client) => client?.run() ?? [],
-    );
+    const running = [
+      ...clients,
+      this.#collections,
+      this.#eviction,
+      this.#transactions,
+      this.#flushes,
+      this.#feeds,
+    ].flatMap((client) => client?.run() ?? []);
     if (this.#tracking !== undefined) {
       running.push(this.#tracking.run(plan.workload.tracking?.operations ?? 0, plan.workload.pace));
     }
@@ -269,6 +277,7 @@ export class ClusterRun {
     this.#violations.push(...((await this.#transactions?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#watches?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#ranges?.checkFinalState()) ?? []));
+    this.#violations.push(...((await this.#feeds?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#flushes?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#collections?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#eviction?.checkFinalState()) ?? []));

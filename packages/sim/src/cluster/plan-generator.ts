@@ -67,6 +67,8 @@ export interface GeneratePlanOptions {
   readonly hasWatches?: boolean;
   /** Whether further clients list keys in name order. Default: false. */
   readonly hasRanges?: boolean;
+  /** Whether further clients follow change feeds. Default: false. */
+  readonly hasFeeds?: boolean;
   /** Whether the layout of database 0 keeps changing. Default: false. */
   readonly changesLayout?: boolean;
   /** Whether the replication factor keeps changing. Default: false. */
@@ -136,6 +138,11 @@ export function shouldSeedWatch(seed: number): boolean {
 /** Whether the simulator's tools add listings in name order to this seed even without `--ranges`. */
 export function shouldSeedListRanges(seed: number): boolean {
   return seed % 5 === 1;
+}
+
+/** Whether the simulator's tools add readers of change feeds to this seed even without `--feeds`. */
+export function shouldSeedFollowFeeds(seed: number): boolean {
+  return seed % 11 === 4;
 }
 
 /** Whether the simulator's tools change the replication factor in this seed even without `--replicas`. */
@@ -237,6 +244,7 @@ function generateOptionalWorkloads(
     ...(options.hasTransactions === true && { transactions: generateTransactions(random.fork('transactions'), each) }),
     ...(options.hasWatches === true && { watches: { operations: Math.ceil(each / 4) } }),
     ...(options.hasRanges === true && { ranges: { operations: each } }),
+    ...(options.hasFeeds === true && { feeds: { operations: each } }),
     ...(options.hasFlushes === true && {
       flushes: { operations: each, count: FLUSHES, isUnsharded: random.fork('flushes').chance(0.5) },
     }),

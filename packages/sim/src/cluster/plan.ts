@@ -89,6 +89,8 @@ export interface WorkloadPlan {
   readonly watches?: WatchWorkloadPlan | undefined;
   /** Further clients, which list keys in name order, and the number of operations of each. */
   readonly ranges?: { readonly operations: number } | undefined;
+  /** Further clients, which follow change feeds, and the number of operations of each. */
+  readonly feeds?: { readonly operations: number } | undefined;
 }
 
 export interface WatchWorkloadPlan {

@@ -22,7 +22,7 @@ import { WATCHED_KEY_PREFIX } from './watch-workload.ts';
 
 const MAX_FAILURES = 3;
 /** The writes of these keys are not in the call log, because their workloads have checkers of their own. */
-const UNLOGGED_PREFIXES = [CACHED_KEY_PREFIX, APPENDED_KEY_PREFIX, WATCHED_KEY_PREFIX, LOAD_KEY_PREFIX];
+const UNLOGGED_PREFIXES = ['fed:', CACHED_KEY_PREFIX, APPENDED_KEY_PREFIX, WATCHED_KEY_PREFIX, LOAD_KEY_PREFIX];
 
 export function isLoggedKey(key: string): boolean {
   return !isCollectionKey(key) && !UNLOGGED_PREFIXES.some((one) => key.startsWith(one));

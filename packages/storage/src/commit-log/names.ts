@@ -38,3 +38,6 @@ export function checkpointNumbers(names: readonly string[]): number[] {
 export function manifestNumbers(names: readonly string[]): number[] {
   return parseNumberedNames(MANIFEST, names);
 }
+
+/** The number of a checkpoint's manifest. See `maintenance/checkpoint.ts`. */
+export const CHECKPOINT_MANIFEST = 1;

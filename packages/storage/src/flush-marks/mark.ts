@@ -16,19 +16,13 @@ import {
 } from '@torc/base/record/encoded-record';
 import { lastWriteWinsStamp, type Sibling, type TorcRecord } from '@torc/base/record/record';
 import { unionVectors } from '@torc/base/record/version-vector';
-import {
-  EngineKey,
-  FIRST_FLUSH_MARK_BUCKET,
-  FIRST_RESERVED_BUCKET_NUMBER,
-  flushMarkBucketOf,
-  type KeyRange,
-} from '../key.ts';
+import { EngineKey, FIRST_FLUSH_MARK_BUCKET, FIRST_FEED_BUCKET, flushMarkBucketOf, type KeyRange } from '../key.ts';
 
 export const POSITIONS_PER_SLOT_GROUP: number = 2 ** 32 / SLOT_GROUP_COUNT;
 
 export const FLUSH_MARKS_RANGE: KeyRange = {
   from: Uint8Array.of(FIRST_FLUSH_MARK_BUCKET >>> 8, 0),
-  to: Uint8Array.of(FIRST_RESERVED_BUCKET_NUMBER >>> 8, 0),
+  to: Uint8Array.of(FIRST_FEED_BUCKET >>> 8, 0),
 };
 
 const GROUP_BYTES = 2;

@@ -8,6 +8,7 @@ import { ringPositionOf, SLOT_COUNT, SLOT_GROUP_COUNT, slotOf } from '@torc/base
 import {
   databaseOfBucket,
   isCollectionPageBucket,
+  isFeedBucket,
   isFlushMarkBucket,
   isTransactionBucket,
   KEY_PREFIX_BYTES,
@@ -32,6 +33,7 @@ export function keyText(key: Uint8Array): string {
   if (isCollectionPageBucket(bucket)) return `${databaseOfBucket(bucket)}:${pageText(key)}`;
   if (isTransactionBucket(bucket)) return `${databaseOfBucket(bucket)}:${transactionRecordText(key)}`;
   if (isFlushMarkBucket(bucket)) return `${databaseOfBucket(bucket)}:${flushMarkText(key)}`;
+  if (isFeedBucket(bucket)) return `${databaseOfBucket(bucket)}:change feed@${encodeHex(key.subarray(2))}`;
   // A key this short is an index separator with no user key, only a full or partial ring position. Show that position
   // in hex.
   if (key.length <= KEY_PREFIX_BYTES && !isEmptyKey(key)) return `${bucket}:@${encodeHex(key.subarray(2))}`;

@@ -15,7 +15,13 @@ import type { CleanShutdownMarker } from '../commit-log/clean-shutdown-marker.ts
 import { FILE_HEADER_BYTES, FRAME_TYPE_CLEAN_SHUTDOWN, FRAME_HEADER_BYTES, sealFrame } from '../commit-log/frame.ts';
 import type { LogFilePorts } from '../commit-log/log-file.ts';
 import { readFileHeader } from '../commit-log/log-reader.ts';
-import { logSegmentFileName, logSegmentNumbers, manifestName, manifestNumbers } from '../commit-log/names.ts';
+import {
+  CHECKPOINT_MANIFEST,
+  logSegmentFileName,
+  logSegmentNumbers,
+  manifestName,
+  manifestNumbers,
+} from '../commit-log/names.ts';
 import { StartupDamagePolicy } from '../commit-log/salvage.ts';
 import { withShutdownMarker } from '../manifest/contents.ts';
 import { type Manifest, writeSnapshotManifest } from '../manifest/manifest.ts';
@@ -23,8 +29,6 @@ import { recoverManifest } from '../manifest/manifest-recovery.ts';
 import { tableName } from '../sstable/names.ts';
 
 export const CHECKPOINTS_DIRECTORY = 'checkpoints';
-
-const CHECKPOINT_MANIFEST = 1;
 
 export interface CheckpointReport {
   /** The checkpoint's directory, relative to the data directory. */

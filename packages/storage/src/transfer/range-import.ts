@@ -12,14 +12,14 @@
  */
 import { assert } from '@torc/base/assert';
 import { tableSettingsOf } from '../background/background-context.ts';
-import { FORMAT_VERSION_OF_RELEASE_0_4 } from '../commit-log/frame.ts';
+import { FORMAT_VERSION_OF_RELEASE_0_4, FORMAT_VERSION_WITH_FEEDS } from '../commit-log/frame.ts';
 import { adjustKeyCounts } from '../compaction/key-count-changes.ts';
 import { CURSOR_AT_ENTRY, type BlockRequest, CURSOR_NEEDS_DISK_READ } from '../cursor.ts';
 import type { Engine } from '../engine.ts';
 import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
 import type { JobOutputTableFile } from '../jobs/job-codec.ts';
 import { encodeReceiveRangeJob, type ReceiveRangeJob, type ReceiveRangeResult } from '../jobs/receive-range-job.ts';
-import { isFlushMarkBucket, readBucketFromKeyPrefix, type KeyRange } from '../key.ts';
+import { isFeedBucket, isFlushMarkBucket, readBucketFromKeyPrefix, type KeyRange } from '../key.ts';
 import type { ManifestTable } from '../manifest/edit.ts';
 import { cursorOverCurrentData } from '../read/snapshot.ts';
 import { tableName } from '../sstable/names.ts';
@@ -74,8 +74,9 @@ export class RangeImport {
    */
   async take(slice: Uint8Array): Promise<boolean> {
     const { isOutputUsed, metas, formatVersion = 0 } = await this.#run(this.#step, slice);
-    const hasMarks = isFlushMarkBucket(readBucketFromKeyPrefix(this.#range.from, 0));
-    this.#engine.raiseFormatVersion(hasMarks ? FORMAT_VERSION_OF_RELEASE_0_4 : formatVersion);
+    const bucket = readBucketFromKeyPrefix(this.#range.from, 0);
+    this.#engine.raiseFormatVersion(isFlushMarkBucket(bucket) ? FORMAT_VERSION_OF_RELEASE_0_4 : formatVersion);
+    if (isFeedBucket(bucket)) this.#engine.raiseFormatVersion(FORMAT_VERSION_WITH_FEEDS);
     this.#step = 'next';
     if (isOutputUsed) this.#output = this.#nextOutput();
     this.#metas = metas;

@@ -1,5 +1,6 @@
 /** The layout of each kind of message after the common header. See `docs/internals/protocols/peer-messages.md`. */
 import { type NodeDatabaseStats, SHARDING_LAYOUT_SWITCH_STEPS } from './database-messages.ts';
+import { FEED_ACTIONS, type FeedPlace, type FeedTotals } from './feed-messages.ts';
 import type { RingPositionRange } from './listing-messages.ts';
 import type { ShardSize, SizesMessage } from './eviction-messages.ts';
 import {
@@ -67,6 +68,15 @@ const ranges = validatedField(
   'invalid peer message: the list of hash ranges is empty or out of order',
 );
 const positions = { ...request, bucket: u16, fromAnyReplica: booleanField, ranges };
+const feedPlaces = list(struct<FeedPlace>({ group: u16, number: u53, check: u32 }), 'pageEntries');
+const feedShare = {
+  logs: u16,
+  totals: struct<FeedTotals>({ runningLogs: u16, ids: u32, keepSeconds: u32, sizeBytes: u53, oldestMs: u53 }),
+  isOvertaken: booleanField,
+  isCurrent: booleanField,
+  places: feedPlaces,
+  changes: document,
+};
 /** An exclusive bound is one byte longer than its key. */
 const nameBound = blob('engineKeyBytes');
 const term = struct<MerkleTreeScope['term']>({ placement: u53, count: u53, node: u53 });
@@ -211,6 +221,10 @@ export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, 
   'index-keys': [153, struct({ bucket: u16 })],
   'count-keys': [154, struct(positions)],
   'counted-keys': [155, struct({ ...reply, count: u53 })],
+  'edit-feed': [156, struct({ ...positions, action: oneOf(FEED_ACTIONS, 'feed action'), keepSeconds: u32 })],
+  'feed-edited': [157, struct(reply)],
+  'read-feed': [158, struct({ ...positions, after: optional(feedPlaces), prefix: key, maxKeys: u32, maxBytes: u32 })],
+  'feed-share': [159, struct({ ...reply, ...feedShare })],
   fetch: [22, struct({ ...request, bucket: u16, key })],
   fetched: [23, struct({ ...reply, record: optional(blob('recordBytes')) })],
   busy: [24, struct({ sequence: u53, durationMs: u32 })],

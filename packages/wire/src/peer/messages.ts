@@ -21,6 +21,7 @@ import type { DiskMessage } from './disk-messages.ts';
 import type { Reply, Request, MessageHeader } from './envelope.ts';
 import type { EvictionMessage } from './eviction-messages.ts';
 import type { LevelMessage } from './level-messages.ts';
+import type { FeedMessage } from './feed-messages.ts';
 import type { ListingMessage } from './listing-messages.ts';
 import type { LoadBalancingMessage } from './load-messages.ts';
 import type {
@@ -298,6 +299,7 @@ export type PeerMessage =
   | StallWarningMessage
   | GossipEnvelope
   | ListingMessage
+  | FeedMessage
   | AnnounceNodeBootRequest
   | AnnounceNodeBootReply
   | ChangeReplicaStateRequest

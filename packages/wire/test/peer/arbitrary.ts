@@ -9,6 +9,7 @@ import { STREAM_RESET_REASONS } from '@torc/wire/peer/tracking-messages';
 import { SCRIPT_SUBCOMMANDS } from '@torc/wire/peer/script-messages';
 import { TUNNEL_FRAME_TYPES } from '@torc/wire/peer/tunnel-messages';
 import fc from 'fast-check';
+import { FEED_ACTIONS } from '../../src/peer/feed-messages.ts';
 
 const upTo = (largest: number): fc.Arbitrary<number> =>
   fc.oneof(fc.integer({ min: 0, max: largest }), fc.constantFrom(0, 1, largest - 1, largest));
@@ -50,6 +51,7 @@ const ranges = fc
     starts.toSorted((a, b) => a - b).map((from, at, all) => ({ from, to: (all[at + 1] ?? from + 1) - 1 })),
   );
 
+const feedPlaces = fc.array(fields({ group: u16, number: u53, check: u32 }), { maxLength: 3 });
 const positions = { ...request, bucket: u16, fromAnyReplica: fc.boolean(), ranges };
 
 const subject = {
@@ -127,6 +129,27 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
   'index-keys': fields({ kind: only('index-keys'), stamp: u53, bucket: u16 }),
   'count-keys': fields({ kind: only('count-keys'), ...positions }),
   'counted-keys': fields({ kind: only('counted-keys'), ...reply, count: u53 }),
+  'edit-feed': fields({
+    kind: only('edit-feed'),
+    ...positions,
+    action: fc.constantFrom(...FEED_ACTIONS),
+    keepSeconds: u32,
+  }),
+  'feed-edited': fields({ kind: only('feed-edited'), ...reply }),
+  'read-feed': fields(
+    { kind: only('read-feed'), ...positions, prefix: bytes, maxKeys: u32, maxBytes: u32 },
+    { after: feedPlaces },
+  ),
+  'feed-share': fields({
+    kind: only('feed-share'),
+    ...reply,
+    logs: u16,
+    totals: fields({ runningLogs: u16, ids: u32, keepSeconds: u32, sizeBytes: u53, oldestMs: u53 }),
+    isOvertaken: fc.boolean(),
+    isCurrent: fc.boolean(),
+    places: feedPlaces,
+    changes: bytes,
+  }),
   greet: fields({ kind: only('greet'), ...request, ...start }, { after: fields(start) }),
   greeted: fields({ kind: only('greeted'), ...reply, epoch: u53 }, { knows: fields(start) }),
   'change-replicas': fields({

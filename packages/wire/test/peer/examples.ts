@@ -7,6 +7,7 @@ const STAMP = 129525350400000;
 
 const request = { stamp: STAMP, id: 7, remainingMs: 1500 };
 const masterReport = { bootId: 0x1f2e3d4c, sequence: 4, fitness: 'in-service' } as const;
+const firstGroup = { bucket: 1, fromAnyReplica: false, ranges: [{ from: 0, to: 0x3fffff }] };
 const reply = { stamp: STAMP + 1, id: 7 };
 /** A placeholder for records and documents. The message codec treats their contents as opaque. */
 const RECORD = asciiBytes('record');
@@ -80,6 +81,27 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     ranges: [{ from: 0xc9000000, to: 0xc9ffffff }],
   },
   'counted-keys': { kind: 'counted-keys', ...reply, count: 300 },
+  'edit-feed': { kind: 'edit-feed', ...request, ...firstGroup, action: 'start', keepSeconds: 60 },
+  'feed-edited': { kind: 'feed-edited', ...reply },
+  'read-feed': {
+    kind: 'read-feed',
+    ...request,
+    ...firstGroup,
+    after: [{ group: 0, number: 4, check: 0x0a0b0c0d }],
+    prefix: asciiBytes('b'),
+    maxKeys: 256,
+    maxBytes: 65_536,
+  },
+  'feed-share': {
+    kind: 'feed-share',
+    ...reply,
+    logs: 1,
+    totals: { runningLogs: 1, ids: 0x01020304, keepSeconds: 60, sizeBytes: 340, oldestMs: 256 },
+    isOvertaken: false,
+    isCurrent: true,
+    places: [{ group: 0, number: 5, check: 0x0e0f1011 }],
+    changes: Uint8Array.of(0, 1, 0x62),
+  },
   greet: { kind: 'greet', ...request, boot: 3, bootId: 0x1f2e3d4c, after: { boot: 2, bootId: 0x0a0b0c0d } },
   greeted: { kind: 'greeted', ...reply, epoch: 5, knows: { boot: 4, bootId: 0x0e0f1011 } },
   'change-replicas': {

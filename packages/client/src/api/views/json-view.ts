@@ -1,4 +1,6 @@
 /** Typed access to the strings whose keys share a prefix. Each holds one JSON text. */
+import { CHANGES_OPTIONS, changesOf, type ChangesOptions } from '../changes.ts';
+import type { ChangePage, FeedSource } from '../feed-follower.ts';
 import type { Transaction } from './atomic/transaction.ts';
 import { bytesOf, utf8TextOf } from '../bytes.ts';
 import { CALL_OPTIONS, type CallOptions } from '../call.ts';
@@ -51,6 +53,21 @@ export interface ViewRangeOptions extends ListingOptions, Bounds, SkipOptions {
 }
 
 const RANGE_OPTIONS: KnownOptions<ViewRangeOptions> = { onInvalid: 'other', ...LISTING_OPTIONS };
+
+/** The options of `JsonView.changes`. */
+export interface ViewChangesOptions extends ChangesOptions, SkipOptions {}
+
+const VIEW_CHANGES_OPTIONS: KnownOptions<ViewChangesOptions> = { onInvalid: 'other', ...CHANGES_OPTIONS };
+
+/** An id and its current value, if it has one. */
+export type ValueChange<T> = [id: string, value: T | undefined];
+
+/** `id` is `undefined` if the key is not text, and `entry` also if it has no valid value. */
+interface ReadValue<T> {
+  readonly key: Uint8Array;
+  readonly id: string | undefined;
+  readonly entry: [id: string, value: T] | undefined;
+}
 
 /** The options of `JsonView.update`. Without an expiry, the key keeps the one that it has. */
 export interface UpdateOptions extends CallOptions, ExpiryOptions {}
@@ -200,6 +217,29 @@ export class JsonView<T, Input = T> {
   }
 
   /**
+   * Yields the present values and then every change, from the database's change feed. Each change is an id and its
+   * current value, or `undefined` if it has none or an invalid one. It waits through failures, and lists the values
+   * again if the feed cannot name the changes. It ends with its loop, its signal or the store.
+   */
+  changes(options: ViewChangesOptions = {}): AsyncGenerator<ChangePage<ValueChange<T>>, void, undefined> {
+    warnOfIgnoredOptions('changes', options, VIEW_CHANGES_OPTIONS);
+    return changesOf(options, (reads) => {
+      const store = this.#backend.store('changes');
+      const readValues = this.#valueReader(store, { ...reads, onInvalid: options.onInvalid });
+      const fetch: FeedSource<ValueChange<T>>['fetch'] = async (changes) => {
+        const fetched: ValueChange<T>[] = [];
+        let count = 0;
+        for await (const { id, entry } of readValues(changes.map(({ key }) => key))) {
+          count += 1;
+          if (id !== undefined) fetched.push(entry ?? [id, undefined]);
+        }
+        return { fetched, count };
+      };
+      return { calls: store.calls, prefix: this.#key(''), type: 'string', fetch };
+    });
+  }
+
+  /**
    * Yields the current value and then later ones, or `undefined` while the key does not exist. It may skip values, but
    * reaches the latest one, and waits through failures. It ends with its loop or stream, its signal or the store.
    */
@@ -214,6 +254,22 @@ export class JsonView<T, Input = T> {
   }
 
   #entryFetcher(store: StoreBackend, options: EntriesOptions): ItemFetcher<[id: string, value: T]> {
+    const readValues = this.#valueReader(store, options);
+    return async function* (keys) {
+      for (let at = 0; at < keys.length; ) {
+        for await (const { key, entry } of readValues(keys.slice(at))) {
+          at += 1;
+          if (entry !== undefined) yield [key, entry];
+        }
+      }
+    };
+  }
+
+  /** The returned function reads as many of the first keys as fit into one reply. */
+  #valueReader(
+    store: StoreBackend,
+    options: EntriesOptions,
+  ): (keys: readonly Uint8Array[]) => AsyncIterable<ReadValue<T>> {
     const prefixBytes = this.#key('').length;
     const [sizer, skipIfInvalid] = [new PageSizer(), skipperOf(options)];
     const decode = async (id: string, reply: ScriptValue): Promise<[string, T]> => {
@@ -221,14 +277,13 @@ export class JsonView<T, Input = T> {
       return [id, (value instanceof Promise ? await store.deadline(options).limit(value) : value) as T];
     };
     return async function* (keys) {
-      for (let at = 0; at < keys.length; ) {
-        for (const reply of await sizer.fetch((count) => store.readMany(keys.slice(at, at + count), options))) {
-          const key = keys[at++] as Uint8Array;
-          const id = utf8TextOf(key.subarray(prefixBytes));
-          const entry =
-            id === undefined || reply === null ? undefined : await skipIfInvalid(id, () => decode(id, reply));
-          if (entry !== undefined) yield [key, entry];
-        }
+      for (const [at, reply] of (
+        await sizer.fetch((count) => store.readMany(keys.slice(0, count), options))
+      ).entries()) {
+        const key = keys[at] as Uint8Array;
+        const id = utf8TextOf(key.subarray(prefixBytes));
+        const entry = id === undefined || reply === null ? undefined : await skipIfInvalid(id, () => decode(id, reply));
+        yield { key, id, entry };
       }
     };
   }

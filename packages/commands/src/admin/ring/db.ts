@@ -7,6 +7,8 @@ import { type DatabaseStatus, SHARDING_LAYOUTS, standaloneDatabases } from '@tor
 import { type Budget, EVICTION_POLICIES, evictionPolicyNamed, parseRedisSize } from '@torc/node/eviction/budget';
 import { SYNTAX_ERROR } from '../../args.ts';
 import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';
+import { readFeedStatus } from '../../feed/feed-shares.ts';
+import { defineAsyncCommandHandlers } from '../../keys/walk.ts';
 import { renderError, type ReplyRenderer } from '../../render.ts';
 import { parseLevelsChange } from '../../routing/levels.ts';
 import type { AdminCall, AdminContainerCommand } from '../admin-server.ts';
@@ -15,6 +17,9 @@ import { jsonOrErrorReply } from './json-reply.ts';
 
 /** Maximum length of a list of databases. */
 const MAX_CHARS = 100;
+
+/** A database without its leaders must not hold up the list. */
+const FEED_STATUS_MS = 1000;
 
 export const torcDb: AdminContainerCommand = {
   name: 'torc.db',
@@ -25,11 +30,7 @@ export const torcDb: AdminContainerCommand = {
   subcommands: {
     list: {
       summary: 'Returns the databases with their layouts, sizes, leaders and recorded uses, as JSON.',
-      run: (call) => databasesReply(call, standaloneDatabases(call.node))(call.reply),
-      async onRing(call) {
-        await memberOf(call.node)?.uses.readMajority();
-        return listDatabases(call);
-      },
+      ...defineAsyncCommandHandlers(listWithFeeds),
     },
     clearuses: {
       since: '0.3.0',
@@ -154,6 +155,18 @@ async function editUses(call: AdminCall, edit: () => Promise<void>): Promise<Rep
   if (isStored) return listDatabases(call);
   const message = 'the record was changed on too few members: the others follow when they can be reached';
   return jsonOrErrorReply({ refused: 'unavailable', message });
+}
+
+async function listWithFeeds(call: AdminCall): Promise<ReplyRenderer> {
+  const { node, ringHost } = call;
+  await memberOf(node)?.uses.readMajority();
+  const all = (await ringHost?.ring.databases.list()) ?? standaloneDatabases(node);
+  if ('refused' in all || node.pendingFormats.feeds !== undefined) return databasesReply(call, all);
+  const withFeed = async (database: DatabaseStatus): Promise<DatabaseStatus> => {
+    const feed = await readFeedStatus(call, database.db, FEED_STATUS_MS);
+    return 'outcome' in feed || (feed.state === 'off' && feed.sizeBytes === 0) ? database : { ...database, feed };
+  };
+  return databasesReply(call, await Promise.all(all.map(withFeed)));
 }
 
 async function listDatabases(call: AdminCall): Promise<ReplyRenderer> {

@@ -1,4 +1,5 @@
 /** TORC.RECOVER: the server side of `torc recover`. */
+import { noteLostWritesForFeeds } from '@torc/node/feed/loss-count';
 import { DiskError } from '@torc/base/errors';
 import { acceptDataLoss } from '@torc/ring/membership/data-loss';
 import { forgetRestore } from '@torc/ring/membership/restore-record';
@@ -33,6 +34,7 @@ export const torcRecover: AdminCommandRow = {
         if (!(error instanceof DiskError)) throw error;
         return reply.error(`IOERR ${error.message}`);
       }
+      noteLostWritesForFeeds(call.node.engine);
       return acceptDataLoss(call.node.engine) && forgetRestore(call.node.engine)
         ? reply.ok()
         : reply.error(`DISKFULL ${call.node.engine.fullDiskMessage()}`);

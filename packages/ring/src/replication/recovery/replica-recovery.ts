@@ -1,4 +1,5 @@
 /** Protects this node's replicas when its disk is lost, damaged or full, and hands leadership over before it stops. */
+import { noteLostWritesForFeeds } from '@torc/node/feed/loss-count';
 import { Refusal } from '@torc/base/errors';
 import {
   DISK_FULL_FLAG,
@@ -152,6 +153,7 @@ export class ReplicaRecovery {
       const partition = placing.partitions.numberAt(placementClass, index);
       return partition !== undefined && this.#deps.leadership()?.maintenance.recover(partition, step) === true;
     });
+    if (taken.length > 0) noteLostWritesForFeeds(this.#deps.node.engine);
     return store.commit() ? taken.length : 0;
   }
 

@@ -2,6 +2,7 @@
  * Resets the persisted replication state of a directory that was restored from a backup, before the replication
  * protocol reads it.
  */
+import { noteLostWritesForFeeds } from '@torc/node/feed/loss-count';
 import { DiskError } from '@torc/base/errors';
 import { compareReplicationStreamIds, tombstonePurgeHorizonOf } from '@torc/cluster/replication/persisted-state';
 import { partitionStateAfterBackupRestore } from '@torc/cluster/replication/restored-state';
@@ -48,6 +49,7 @@ export function resetReplicationState(
   // Remove the saved state of all replication streams. The leaders were restored from backups too, so they may reuse
   // old stream ids for new streams.
   for (const { key } of streams) records.remove(key, 'stream');
+  noteLostWritesForFeeds(engine);
   if (!syncPendingCommitLogBatch(engine) || !recordRestore(engine, topology, horizon, ports.clock.wallMs()))
     throw new DiskError('full', '', 'cannot complete the restore because the disk is full: free some disk space');
 }

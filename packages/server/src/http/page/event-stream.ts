@@ -5,16 +5,13 @@ import type { DashboardFeedEvent } from '@torc/dashboard/model';
 import type { ServerInfo } from '../../admin/server-info.ts';
 import type { RequestCommandRunner } from '../request-command-runner.ts';
 import { HttpError } from '../http-error.ts';
-import { SECURITY_HEADERS } from '../responses.ts';
+import { EVENT_STREAM_HEADERS } from '../responses.ts';
 import { clusterActivityVisibleToUser } from './activity.ts';
 import type { StatusFeed, FeedListener } from './status-feed.ts';
 import { shardingIncompatibilitiesForUser } from './sharding-findings.ts';
 
 /** Published in `docs/reference/limits.md`. */
 export const MAX_STATUS_PAGE_VIEWERS = 64;
-
-/** `x-accel-buffering` keeps nginx from holding events back. */
-const HEADERS = { ...SECURITY_HEADERS, 'content-type': 'text/event-stream', 'x-accel-buffering': 'no' };
 
 export function streamStatusFeed(
   feed: StatusFeed,
@@ -53,7 +50,7 @@ export function streamStatusFeed(
     outgoing.end();
   };
   const { signal } = caller;
-  outgoing.writeHead(200, HEADERS).flushHeaders();
+  outgoing.writeHead(200, EVENT_STREAM_HEADERS).flushHeaders();
   if (signal.aborted || outgoing.req.method === 'HEAD') return end();
   signal.addEventListener('abort', end, { once: true });
   feed.add(viewer);

@@ -1,0 +1,82 @@
+/** `torc changes`: follows a database's change feed, and prints it as JSON Lines. */
+import { readFile, rename, writeFile } from 'node:fs/promises';
+import process from 'node:process';
+import type { ChangePage, KeyChange } from '@torc/client/api/feed-follower';
+import { toJsonBytes } from '@torc/server/bytes-text';
+import { Command, InvalidArgumentError } from 'commander';
+import { addExamples } from '../command-help.ts';
+import { addDataCommandOptions, type KeyCommandFlags } from '../flags/data-flags.ts';
+import { withStoreConnection } from '../keys/with-store.ts';
+
+interface ChangesFlags extends KeyCommandFlags {
+  readonly prefix?: string;
+  readonly cursorFile?: string;
+  readonly follow: boolean;
+}
+
+export function changesCommand(): Command {
+  const command = new Command('changes')
+    .summary('follow the change feed')
+    .description(
+      'Print one line of JSON for each changed key, until you interrupt it. The output begins with a listing of the present keys, between the events "listing-begin" and "listing-end". Such a listing is repeated if the feed cannot name the changes, as after a large FLUSHDB. Start the feed with torc db feed.',
+    )
+    .option('--prefix <text>', 'print only keys with this prefix')
+    .option('--cursor-file <file>', 'continue where the last run with this file and prefix has ended')
+    .option('--no-follow', 'exit as soon as all changes have been printed');
+  addDataCommandOptions(command);
+  addExamples(command, {
+    examples: [
+      ['torc db feed 0', 'start the feed'],
+      ['torc changes --prefix user: --no-follow', 'list the keys'],
+      ['torc changes --cursor-file users.cursor --no-follow', 'print what has changed since the last run'],
+    ],
+    notes: [
+      'The cursor is saved when its lines have been written, so a run that is killed can repeat some. A program behind a pipe may not have processed them yet.',
+    ],
+  });
+  return command.action(run);
+}
+
+async function run(flags: ChangesFlags): Promise<void> {
+  const { cursorFile, follow, prefix } = flags;
+  await withStoreConnection(flags, async (store) => {
+    let cursor = cursorFile === undefined ? undefined : await readCursor(cursorFile);
+    for await (const page of store.changes({ prefix, cursor })) {
+      await new Promise<void>((resolve) => void process.stdout.write(linesOf(page), (error) => error ?? resolve()));
+      if (cursorFile !== undefined && page.cursor !== cursor) await saveCursor(cursorFile, page.cursor);
+      ({ cursor } = page);
+      if (page.isCurrent && !follow) break;
+    }
+    return 0;
+  });
+}
+
+function linesOf({ beginsListing, changes, endsListing }: ChangePage<KeyChange>): string {
+  const lines = [
+    ...(beginsListing ? [{ event: 'listing-begin' }] : []),
+    ...changes.map(({ event, key }) => ({ event, key: toJsonBytes(key) })),
+    ...(endsListing ? [{ event: 'listing-end' }] : []),
+  ];
+  return lines.map((line) => `${JSON.stringify(line)}\n`).join('');
+}
+
+/** A missing or empty file has no cursor. `trim` also removes a byte order mark. */
+async function readCursor(file: string): Promise<string | undefined> {
+  const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
+    if (error.code !== 'ENOENT') throw new InvalidArgumentError(`cannot read the cursor file: ${error.message}`);
+    return '';
+  });
+  const cursor = text.trim() || undefined;
+  // Fail before anything is printed.
+  if (cursor === undefined) await saveCursor(file, undefined);
+  return cursor;
+}
+
+async function saveCursor(file: string, cursor: string | undefined): Promise<void> {
+  try {
+    await writeFile(`${file}.tmp`, `${cursor ?? ''}\n`);
+    await rename(`${file}.tmp`, file);
+  } catch (error) {
+    throw new InvalidArgumentError(`cannot write the cursor file: ${(error as Error).message}`);
+  }
+}

@@ -1,0 +1,107 @@
+/** The change feeds of a node's databases, for the positions that it leads (`docs/internals/change-feed.md`). */
+import { Refusal } from '@torc/base/errors';
+import { SLOT_GROUP_BITS } from '@torc/base/position';
+import { FORMAT_VERSION_WITH_FEEDS } from '@torc/storage/commit-log/frame';
+import type { SlotGroupRange } from '@torc/storage/flush-marks/mark';
+import type { FeedEdit, FeedQuery, FeedShare } from '@torc/wire/peer/feed-messages';
+import type { RingPositionRange } from '@torc/wire/peer/listing-messages';
+import { FeedLogs } from './feed-logs.ts';
+import { FeedReader } from './feed-reader.ts';
+import type { LogHead, LogId } from './feed-records.ts';
+import { type FeedStatus, feedStatusOf } from './feed-totals.ts';
+import { FeedTrimmer, type FeedTrimmerDeps } from './feed-trimmer.ts';
+import { FeedWriter, type FeedWriterDeps } from './feed-writer.ts';
+
+const EMPTY_LOG = { trimmed: 0, trimmedCheck: 0, last: 0, lastCheck: 0, sizeBytes: 0, oldestMs: 0 };
+const ALL_POSITIONS = [{ from: 0, to: 0xffffffff }];
+const LAST_GROUP = (1 << SLOT_GROUP_BITS) - 1;
+
+export class ChangeFeeds {
+  readonly writer: FeedWriter;
+  readonly #deps: FeedWriterDeps & FeedTrimmerDeps;
+  readonly #logs: FeedLogs;
+  readonly #trimmer: FeedTrimmer;
+
+  constructor(deps: FeedWriterDeps & FeedTrimmerDeps) {
+    this.#deps = deps;
+    this.#logs = new FeedLogs(deps.engine);
+    this.writer = new FeedWriter(deps, this.#logs);
+    this.#trimmer = new FeedTrimmer(deps, this.#logs, this.writer);
+  }
+
+  /** Whether this node stores records of any feed. */
+  get any(): boolean {
+    return this.#deps.buckets.some(({ db }) => this.#logs.exist(db));
+  }
+
+  /** By database, the totals of the logs that this node leads. They may be half a minute old. */
+  ledLogs(): Map<number, FeedStatus> {
+    const nowMs = this.#deps.clock.wallMs();
+    return new Map([...this.#trimmer.totals].map(([db, totals]) => [db, feedStatusOf(totals, nowMs)]));
+  }
+
+  begin(): void {
+    this.#deps.engine.format.whenAtLeast(FORMAT_VERSION_WITH_FEEDS, () => this.#trimmer.begin());
+  }
+
+  close(): Promise<void> {
+    return this.#trimmer.close();
+  }
+
+  /** Edits the heads of a partition, within one of its log entries. Throws a `Refusal` before the first write. */
+  edit({ db, first, last }: SlotGroupRange, edit: FeedEdit): void {
+    const { engine, ports } = this.#deps;
+    if (edit.action === 'start') engine.admit(false);
+    else if (!this.#logs.exist(db)) return;
+    // One new id is enough to invalidate the cursors.
+    const isOneLog = edit.action === 'renew' || ports.probe.planted('feed-heads-only-for-partitions');
+    const logs = Array.from({ length: isOneLog ? 1 : last - first + 1 }, (_, at) => ({ db, group: first + at }));
+    const heads = logs.map((log) => this.#logs.head(log));
+    for (const [at, log] of logs.entries()) this.#editHead(log, heads[at], edit);
+    if (edit.action === 'renew') ports.probe.reached('feed: renewed');
+    this.#trimmer.hasten();
+  }
+
+  /** See `FeedReader`. */
+  read(db: number, positions: readonly RingPositionRange[], query: FeedQuery): Promise<FeedShare> {
+    return new FeedReader(this.#deps, this.#logs, query).read(db, positions);
+  }
+
+  /** For a standalone node. Resolves when the edit is durable. */
+  async editAll(db: number, edit: FeedEdit): Promise<void> {
+    const { engine } = this.#deps;
+    const { publishedRecords, refusedBatches } = engine;
+    this.edit({ db, first: 0, last: LAST_GROUP }, edit);
+    const batch = engine.publishedRecords > publishedRecords ? engine.openBatch : this.#logs.pendingBatch;
+    if (!(await this.#isDurable(batch, refusedBatches))) throw new Refusal('disk-full', engine.fullDiskMessage());
+  }
+
+  /** For a standalone node. The result has only durable records. */
+  async readAll(db: number, query: FeedQuery): Promise<FeedShare> {
+    const { engine, ports } = this.#deps;
+    for (;;) {
+      const { refusedBatches } = engine;
+      const logs = new FeedLogs(engine);
+      const share = await new FeedReader(this.#deps, logs, query).read(db, ALL_POSITIONS);
+      if (ports.probe.planted('feed-read-before-commit')) return share;
+      if (await this.#isDurable(logs.pendingBatch, refusedBatches)) return share;
+    }
+  }
+
+  async #isDurable(batch: number, refusedBatches: number): Promise<boolean> {
+    const { engine } = this.#deps;
+    if (engine.refusedBatches !== refusedBatches) return false;
+    return batch <= engine.durableBatch || engine.whenDurable(batch);
+  }
+
+  #editHead(log: LogId, head: LogHead | undefined, { action, keepSeconds }: FeedEdit): void {
+    const isRunning = head !== undefined && head.keepSeconds > 0;
+    const id = isRunning && action !== 'renew' ? head.id : this.#deps.random.uint32();
+    if (action === 'start' && head?.keepSeconds !== keepSeconds)
+      this.#logs.putHead(log, { ...(head ?? EMPTY_LOG), id, keepSeconds }, head === undefined);
+    else if (!isRunning || action === 'start') return;
+    else if (action === 'renew') this.#logs.putHead(log, { ...head, id });
+    else if (head.trimmed < head.last) this.#logs.putHead(log, { ...head, keepSeconds: 0 });
+    else this.#logs.removeHead(log);
+  }
+}

@@ -1,0 +1,132 @@
+/**
+ * Reads one leader's share of a page of a change feed (`docs/internals/change-feed.md`). The result may include
+ * uncommitted records, so the caller must confirm it before it is used, also if it is an error.
+ */
+import { ByteWriter } from '@torc/base/byte-writer';
+import { equalBytes } from '@torc/base/bytes';
+import type { Random } from '@torc/base/ports/random';
+import { slotGroupOf } from '@torc/base/position';
+import type { FeedPlace, FeedQuery, FeedShare } from '@torc/wire/peer/feed-messages';
+import type { RingPositionRange } from '@torc/wire/peer/listing-messages';
+import type { NodeParts } from '../node-parts.ts';
+import type { FeedLogs } from './feed-logs.ts';
+import { decodeChanges, type LogEntry, type LogHead, type LogId, writeChange } from './feed-records.ts';
+import { addHead, NO_FEED_TOTALS } from './feed-totals.ts';
+
+/** A share ends after this many entries or bytes, whether or not their keys have the prefix. */
+const MAX_EXAMINED = { entries: 16_384, bytes: 4 * 1024 * 1024 };
+
+/** The work between yields to the event loop, in records. `RECORD_BYTES` of names count as another. */
+const PAUSE_EVERY = 512;
+const RECORD_BYTES = 128;
+
+type Deps = Pick<NodeParts, 'backgroundWriter' | 'engine' | 'ports'> & { readonly random: Random };
+
+/** A log that has had an entry, and the reader's place in it. */
+interface OpenLog extends LogId {
+  readonly head: LogHead;
+  number: number;
+  check: number;
+}
+
+export class FeedReader {
+  readonly #deps: Deps;
+  readonly #logs: FeedLogs;
+  readonly #query: FeedQuery;
+  readonly #changes = new ByteWriter();
+  #keys = 0;
+  readonly #examined = { entries: 0, bytes: 0 };
+  #work = 0;
+
+  constructor(deps: Deps, logs: FeedLogs, query: FeedQuery) {
+    this.#deps = deps;
+    this.#logs = logs;
+    this.#query = query;
+  }
+
+  /** The positions must consist of whole slot groups. */
+  async read(db: number, positions: readonly RingPositionRange[]): Promise<FeedShare> {
+    const { probe } = this.#deps.ports;
+    const places = this.#query.after && new Map(this.#query.after.map((place) => [place.group, place]));
+    const skipsMissing = probe.planted('feed-heads-only-for-partitions');
+    const open: OpenLog[] = [];
+    let [totals, logs] = [NO_FEED_TOTALS, 0];
+    for (const { from, to } of positions) {
+      for (let group = slotGroupOf(from); group <= slotGroupOf(to); group += 1, logs += 1) {
+        const head = this.#logs.exist(db) ? await this.#logs.loadHead({ db, group }) : undefined;
+        if (head === undefined && skipsMissing) totals = { ...totals, runningLogs: totals.runningLogs + 1 };
+        if (head === undefined) continue;
+        totals = addHead(totals, head);
+        const place = places === undefined ? { number: head.last, check: head.lastCheck } : places.get(group);
+        if (head.last > 0 || place !== undefined) open.push({ db, group, head, number: 0, check: 0, ...place });
+        if ((this.#work += 1) >= PAUSE_EVERY) await this.#pause();
+      }
+    }
+    const read = probe.planted('feed-skips-idle-logs') ? open.filter((log) => this.#isActive(log)) : open;
+    const isOvertaken = totals.runningLogs === logs && !((await this.#areValid(read)) && (await this.#advance(read)));
+    return {
+      logs,
+      totals,
+      isOvertaken,
+      isCurrent: read.every(({ number, head }) => number === head.last),
+      places: read.flatMap(({ group, number, check }): FeedPlace[] => (number === 0 ? [] : [{ group, number, check }])),
+      changes: this.#changes.written,
+    };
+  }
+
+  async #areValid(open: readonly OpenLog[]): Promise<boolean> {
+    const forgetsCheck = this.#deps.ports.probe.planted('feed-trims-cursor-entry');
+    for (const log of open) {
+      const { head, number } = log;
+      if (number < head.trimmed || number > head.last || (forgetsCheck && number > 0 && number === head.trimmed))
+        return false;
+      const known = number === head.last ? head.lastCheck : number === head.trimmed ? head.trimmedCheck : undefined;
+      if ((known ?? (await this.#logs.loadEntry(log, number, ({ check }) => check))) !== log.check) return false;
+    }
+    return true;
+  }
+
+  /** The logs take turns, from a random one on, so that none starves. Returns false if an entry has been trimmed. */
+  async #advance(open: readonly OpenLog[]): Promise<boolean> {
+    const behind = open.filter(({ number, head }) => number < head.last);
+    const { maxKeys, maxBytes } = this.#query;
+    const examined = this.#examined;
+    for (let at = behind.length > 1 ? this.#deps.random.below(behind.length) : 0; behind.length > 0; ) {
+      const isFull = this.#keys >= maxKeys || this.#changes.end >= maxBytes;
+      if (isFull || examined.entries >= MAX_EXAMINED.entries || examined.bytes >= MAX_EXAMINED.bytes) break;
+      at %= behind.length;
+      const log = behind[at] as OpenLog;
+      const check = await this.#logs.loadEntry(log, log.number + 1, (entry) => this.#take(entry));
+      if (check === undefined) return false;
+      [log.number, log.check] = [log.number + 1, check];
+      if (log.number === log.head.last) behind.splice(at, 1);
+      else at += 1;
+      if (this.#work >= PAUSE_EVERY) await this.#pause();
+    }
+    return true;
+  }
+
+  #take({ check, changes }: LogEntry): number {
+    const { prefix } = this.#query;
+    for (const { event, key } of decodeChanges(changes)) {
+      const matches = key.length >= prefix.length && equalBytes(key, 0, prefix.length, prefix, 0, prefix.length);
+      if (!matches && event !== 'all') continue;
+      writeChange(this.#changes, event, key, 0, key.length);
+      this.#keys += 1;
+    }
+    this.#examined.entries += 1;
+    this.#examined.bytes += changes.length;
+    this.#work += 1 + changes.length / RECORD_BYTES;
+    return check;
+  }
+
+  #isActive({ db, group }: LogId): boolean {
+    return group % (1024 >>> this.#deps.backgroundWriter.scope.partitions.bitsOfDatabase(db)) === 0;
+  }
+
+  async #pause(): Promise<void> {
+    this.#work = 0;
+    await this.#deps.engine.pause();
+    this.#deps.engine.log.requireRunning();
+  }
+}

@@ -1,0 +1,182 @@
+/**
+ * Collects the names of the keys that a standalone node or a leader changes, and appends them to the feed's logs
+ * (`docs/internals/change-feed.md`).
+ *
+ * 1. Names are logged before their command ends, and before their log batch is written. They therefore commit together
+ *    with their changes, or not at all.
+ * 2. Logging never refuses, restarts or syncs, because the changes have already been made.
+ */
+import { ByteWriter } from '@torc/base/byte-writer';
+import { DamageError, DiskError, Refusal } from '@torc/base/errors';
+import type { Random } from '@torc/base/ports/random';
+import { SLOT_GROUP_BITS, slotGroupOf } from '@torc/base/position';
+import { decodeRecord } from '@torc/base/record/codec';
+import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
+import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
+import { FORMAT_VERSION_WITH_FEEDS } from '@torc/storage/commit-log/frame';
+import { type EngineKey, FIRST_COLLECTION_PAGE_BUCKET } from '@torc/storage/key';
+import type { NodeParts } from '../node-parts.ts';
+import type { KeyWriteCause } from '../store/key-write-signal.ts';
+import type { FeedLogs } from './feed-logs.ts';
+import { type FeedEvent, type LogHead, type LogId, writeChange } from './feed-records.ts';
+
+/** An entry ends with the name that takes it beyond this size. */
+const ENTRY_BYTES = 64 * 1024;
+
+const NO_KEY = new Uint8Array(0);
+
+export type FeedWriterDeps = Pick<
+  NodeParts,
+  'backgroundWriter' | 'clock' | 'engine' | 'ports' | 'recordStore' | 'stamps'
+> & { readonly random: Random };
+
+/** The changes of one database that are not in its log yet. They all lie in one partition. */
+class UnloggedChanges implements LogId {
+  readonly db: number;
+  group = 0;
+  readonly current = new ByteWriter();
+  /** The changes of the entries before the current one. */
+  earlier: Uint8Array[] = [];
+
+  constructor(db: number) {
+    this.db = db;
+  }
+
+  get isEmpty(): boolean {
+    return this.current.end === 0;
+  }
+
+  add(event: FeedEvent, key: Uint8Array, start: number, end: number): void {
+    const { current } = this;
+    if (current.end >= ENTRY_BYTES) {
+      this.earlier.push(current.bytes.slice(0, current.end));
+      current.end = 0;
+    }
+    writeChange(current, event, key, start, end);
+  }
+
+  clear(): void {
+    if (this.earlier.length > 0) this.earlier = [];
+    this.current.end = 0;
+  }
+}
+
+export class FeedWriter {
+  /** The number of entries that this node has appended since it started. */
+  appendedEntries = 0;
+  readonly #deps: FeedWriterDeps;
+  readonly #logs: FeedLogs;
+  readonly #byDatabase: (UnloggedChanges | undefined)[] = [];
+  #unlogged: UnloggedChanges[] = [];
+  readonly #omitsHints: boolean;
+
+  constructor(deps: FeedWriterDeps, logs: FeedLogs) {
+    const { engine, ports } = deps;
+    this.#deps = deps;
+    this.#logs = logs;
+    this.#omitsHints = ports.probe.planted('feed-omits-hints');
+    engine.format.whenAtLeast(FORMAT_VERSION_WITH_FEEDS, () => this.#listen());
+  }
+
+  /** Logs that any key of the database's part of a partition may have changed. */
+  noteAll(db: number, position: number): void {
+    if (this.#logs.exist(db)) this.#changesOf(db, position).add('all', NO_KEY, 0, 0);
+  }
+
+  #listen(): void {
+    const { ports, recordStore } = this.#deps;
+    const { keyWrites, running } = recordStore;
+    const isLate = ports.probe.planted('feed-names-in-later-entry');
+    const isLateAtCuts = ports.probe.planted('feed-batch-cut-before-names');
+    keyWrites.set('feed', (key, cause) => this.#note(key, cause));
+    running.beforeCommit = (isBatch) => {
+      if (this.#unlogged.length === 0) return;
+      if (isBatch ? isLateAtCuts : isLate) this.#logLater();
+      else this.#logAll();
+    };
+  }
+
+  #note(key: EngineKey, cause: KeyWriteCause): void {
+    if (key.bucket >= FIRST_COLLECTION_PAGE_BUCKET || !this.#logs.exist(key.bucket)) return;
+    const { memtable } = this.#deps.engine;
+    const ref = memtable.find(key);
+    const [record, at] = [memtable.bytesOf(ref), memtable.recordAt(ref)];
+    if (this.#omitsHints && isHint(record, at, at + memtable.recordBytes(ref))) return;
+    const event = cause === 'write' && winningSiblingIsTombstone(record, at) ? 'delete' : (cause as FeedEvent);
+    this.#changesOf(key.bucket, key.position).add(event, key.bytes, key.start, key.end);
+  }
+
+  /** A leader appends to the log of its partition's first slot group. */
+  #changesOf(db: number, position: number): UnloggedChanges {
+    const changes = (this.#byDatabase[db] ??= new UnloggedChanges(db));
+    if (!changes.isEmpty) return changes;
+    const shift = Math.max(0, SLOT_GROUP_BITS - this.#deps.backgroundWriter.scope.partitions.bitsOfDatabase(db));
+    changes.group = (slotGroupOf(position) >>> shift) << shift;
+    this.#unlogged.push(changes);
+    return changes;
+  }
+
+  #logAll(): void {
+    for (let changes; (changes = this.#unlogged.pop()) !== undefined; changes.clear()) {
+      try {
+        this.#log(changes);
+      } catch (error) {
+        // The commit log has stopped, so the changes are lost too.
+        if (!(error instanceof Refusal)) throw error;
+      }
+    }
+  }
+
+  #log(changes: UnloggedChanges): void {
+    const { clock, random, recordStore } = this.#deps;
+    const head = this.#headOf(changes);
+    if (head === undefined || head.keepSeconds === 0) return;
+    const { current, earlier } = changes;
+    if (earlier.reduce((sum, { length }) => sum + length, current.end) > recordStore.running.roomBytes) {
+      changes.clear();
+      changes.add('all', NO_KEY, 0, 0);
+    }
+    const timeMs = Math.floor(clock.wallMs());
+    let { last, lastCheck, sizeBytes } = head;
+    for (let at = 0; at <= changes.earlier.length; at += 1) {
+      [last, lastCheck] = [last + 1, random.uint32()];
+      const entry = { check: lastCheck, timeMs, changes: changes.earlier[at] ?? current.written };
+      const entryBytes = this.#logs.putEntry(changes, last, entry);
+      recordStore.running.wrote(entryBytes);
+      sizeBytes += entryBytes;
+    }
+    this.appendedEntries += last - head.last;
+    const { id, keepSeconds, trimmed, trimmedCheck } = head;
+    const oldestMs = trimmed === head.last ? timeMs : head.oldestMs;
+    this.#logs.putHead(changes, { id, keepSeconds, trimmed, trimmedCheck, last, lastCheck, sizeBytes, oldestMs });
+  }
+
+  /** An unreadable head stops its log, so that readers get an error instead of a gap. */
+  #headOf(log: LogId): LogHead | undefined {
+    try {
+      return this.#logs.head(log);
+    } catch (error) {
+      if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
+      this.#deps.ports.probe.reached('feed: a damaged head stops its log');
+      // Stamps rise faster than entries are appended, so this exceeds every number that the log has used.
+      const last = this.#deps.stamps.last;
+      const unknown = { trimmed: 0, trimmedCheck: 0, lastCheck: 0, sizeBytes: 0, oldestMs: 0 };
+      this.#logs.putHead(log, { ...unknown, id: 0, keepSeconds: 0, last });
+      return undefined;
+    }
+  }
+
+  /** A planted bug. */
+  #logLater(): void {
+    const { backgroundWriter, ports } = this.#deps;
+    for (const changes of this.#unlogged.splice(0)) {
+      this.#byDatabase[changes.db] = undefined;
+      const partition = backgroundWriter.scope.partitions.at(changes.db, changes.group * 2 ** (32 - SLOT_GROUP_BITS));
+      ports.clock.setTimer(50, () => backgroundWriter.write(partition ?? 0, () => this.#log(changes)));
+    }
+  }
+}
+
+function isHint(record: Uint8Array, start: number, end: number): boolean {
+  return (decodeRecord(record, start, end).siblings[0]?.dot.actor ?? 0) >= actorIdForHintedHandoffWrites(0);
+}

@@ -1,0 +1,86 @@
+/** Readers of the change feeds of the databases that the other clients write to, and an operator who restarts one. */
+import type { SimRandom } from '../../random.ts';
+import { cacheDatabaseOf, FLUSHED_DB, LWW_DB, SIBLING_VALUES_DB } from '../buckets.ts';
+import type { ClusterWorld } from '../cluster-world.ts';
+import type { ClusterPlan } from '../plan.ts';
+import { CopyKeeper } from './copy-keeper.ts';
+import { EntryChecker, succeeds } from './entry-checker.ts';
+import type { FeedRun } from './feed-client.ts';
+
+const KEEP_SECONDS = [20, 600, 86_400, 86_400];
+const STOP_CHANCE = 0.002;
+/** After healing, a reader has this many polls, a second apart, to pass two audits. */
+const FINAL_POLLS = 120;
+
+export class FeedWorkload {
+  readonly #plan: ClusterPlan;
+  readonly #run: FeedRun;
+  readonly #random: SimRandom;
+  readonly #keepers: readonly CopyKeeper[];
+
+  constructor(plan: ClusterPlan, world: ClusterWorld, random: SimRandom) {
+    const { eviction, flushes } = plan.workload;
+    const databases = [
+      LWW_DB,
+      ...(flushes === undefined ? [] : [FLUSHED_DB]),
+      ...(eviction === undefined ? [] : [cacheDatabaseOf(plan.shape)]),
+    ];
+    if (databases.length === 1) databases.push(SIBLING_VALUES_DB);
+    this.#plan = plan;
+    this.#run = { world, keepSeconds: random.pick(KEEP_SECONDS), violations: [], stops: 0 };
+    this.#random = random;
+    this.#keepers = databases.map((db) => new CopyKeeper(this.#run, db, random.fork(`copy ${db}`)));
+  }
+
+  async run(): Promise<void> {
+    const checker = new EntryChecker(this.#run, this.#random.fork('entries'));
+    const repeat = async (name: string, step: () => Promise<void>): Promise<void> => {
+      for (const wait = this.#pacerOf(name); await wait(); ) await step();
+    };
+    await Promise.all([
+      ...this.#keepers.map((keeper) => keeper.run(this.#pacerOf(`copy ${keeper.client.db}`))),
+      repeat('writer', () => checker.write()),
+      repeat('reader', () => checker.read()),
+      repeat('operator', () => this.#sometimesStop()),
+    ]);
+  }
+
+  /** Call when the ring has healed. */
+  async checkFinalState(): Promise<string[]> {
+    const { violations, world } = this.#run;
+    for (const keeper of this.#keepers) {
+      const wanted = keeper.passedAudits + 2;
+      let polls = 0;
+      const wait = async (): Promise<boolean> => {
+        await world.sleep(1000);
+        return (polls += 1) < FINAL_POLLS && keeper.passedAudits < wanted;
+      };
+      await world.settle(keeper.run(wait, true));
+      if (keeper.passedAudits < wanted) violations.push(`the copy of database ${keeper.client.db} does not converge`);
+    }
+    return [...new Set(violations)].map((what) => `change feed: ${what}`);
+  }
+
+  /** The readers start the feed again. */
+  async #sometimesStop(): Promise<void> {
+    if (!this.#random.chance(STOP_CHANCE)) return;
+    this.#run.stops += 1;
+    await succeeds(this.#random.pick(this.#keepers).client.send([['TORC.FEED', 'STOP']]));
+    this.#run.stops += 1;
+  }
+
+  /** Returns a function that keeps to the bursts of the other clients, and resolves to false after the last step. */
+  #pacerOf(name: string): () => Promise<boolean> {
+    const { clients, feeds, pace } = this.#plan.workload;
+    const [{ world }, random, operations] = [this.#run, this.#random.fork(name), feeds?.operations ?? 0];
+    const bursts = pace.burst === 0 ? 0 : Math.ceil((clients[0]?.operations ?? 0) / pace.burst);
+    const beganMs = world.scheduler.nowMs();
+    let done = 0;
+    return async () => {
+      const burstMs = beganMs + Math.floor((done * bursts) / operations) * pace.everyMs;
+      if ((done += 1) > operations) return false;
+      await world.sleep(Math.max(0, burstMs - world.scheduler.nowMs()) + random.fraction() * 4 * pace.pauseMs);
+      return true;
+    };
+  }
+}
