@@ -152,6 +152,7 @@ export const IN_SCRIPTS_SINCE_7_2: ReadonlySet<string> = new Set(
 export const TORC_ONLY_COMMANDS: ReadonlyMap<string, string> = new Map([
   ['torc.dump', 'specific to Torc'],
   ['torc.setpending', 'specific to Torc'],
+  ['torc.feed', 'specific to Torc'],
   ['torc.range', 'specific to Torc'],
   ['torc.scan', 'specific to Torc'],
   ['torc.explain', 'specific to Torc'],

@@ -5,12 +5,13 @@ import { FORMAT_VERSION_WITH_FEEDS } from '@torc/storage/commit-log/frame';
 import type { SlotGroupRange } from '@torc/storage/flush-marks/mark';
 import type { FeedEdit, FeedQuery, FeedShare } from '@torc/wire/peer/feed-messages';
 import type { RingPositionRange } from '@torc/wire/peer/listing-messages';
+import type { FeedDeps } from './feed-deps.ts';
 import { FeedLogs } from './feed-logs.ts';
 import { FeedReader } from './feed-reader.ts';
 import type { LogHead, LogId } from './feed-records.ts';
 import { type FeedStatus, feedStatusOf } from './feed-totals.ts';
-import { FeedTrimmer, type FeedTrimmerDeps } from './feed-trimmer.ts';
-import { FeedWriter, type FeedWriterDeps } from './feed-writer.ts';
+import { FeedTrimmer } from './feed-trimmer.ts';
+import { FeedWriter } from './feed-writer.ts';
 
 const EMPTY_LOG = { trimmed: 0, trimmedCheck: 0, last: 0, lastCheck: 0, sizeBytes: 0, oldestMs: 0 };
 const ALL_POSITIONS = [{ from: 0, to: 0xffffffff }];
@@ -18,11 +19,11 @@ const LAST_GROUP = (1 << SLOT_GROUP_BITS) - 1;
 
 export class ChangeFeeds {
   readonly writer: FeedWriter;
-  readonly #deps: FeedWriterDeps & FeedTrimmerDeps;
+  readonly #deps: FeedDeps;
   readonly #logs: FeedLogs;
   readonly #trimmer: FeedTrimmer;
 
-  constructor(deps: FeedWriterDeps & FeedTrimmerDeps) {
+  constructor(deps: FeedDeps) {
     this.#deps = deps;
     this.#logs = new FeedLogs(deps.engine);
     this.writer = new FeedWriter(deps, this.#logs);

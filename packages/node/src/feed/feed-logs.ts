@@ -72,8 +72,10 @@ export class FeedLogs {
     return this.#record.end;
   }
 
+  /** The head must exist. */
   removeHead(log: LogId): void {
-    this.#overwriter.putAbsent(logKeyOf(log, undefined, this.#key));
+    const key = logKeyOf(log, undefined, this.#key);
+    this.#overwriter.put(key, ABSENT_RECORD, 0, ABSENT_RECORD.length, KEY_COUNT_DECREMENT);
   }
 
   /** The entries must exist. With a stamp they get ordinary tombstones, and otherwise the absent record. */

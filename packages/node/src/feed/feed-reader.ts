@@ -4,11 +4,10 @@
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import { equalBytes } from '@torc/base/bytes';
-import type { Random } from '@torc/base/ports/random';
-import { slotGroupOf } from '@torc/base/position';
+import { SLOT_GROUP_COUNT, slotGroupOf } from '@torc/base/position';
 import type { FeedPlace, FeedQuery, FeedShare } from '@torc/wire/peer/feed-messages';
 import type { RingPositionRange } from '@torc/wire/peer/listing-messages';
-import type { NodeParts } from '../node-parts.ts';
+import type { FeedDeps } from './feed-deps.ts';
 import type { FeedLogs } from './feed-logs.ts';
 import { decodeChanges, type LogEntry, type LogHead, type LogId, writeChange } from './feed-records.ts';
 import { addHead, NO_FEED_TOTALS } from './feed-totals.ts';
@@ -20,8 +19,6 @@ const MAX_EXAMINED = { entries: 16_384, bytes: 4 * 1024 * 1024 };
 const PAUSE_EVERY = 512;
 const RECORD_BYTES = 128;
 
-type Deps = Pick<NodeParts, 'backgroundWriter' | 'engine' | 'ports'> & { readonly random: Random };
-
 /** A log that has had an entry, and the reader's place in it. */
 interface OpenLog extends LogId {
   readonly head: LogHead;
@@ -30,7 +27,7 @@ interface OpenLog extends LogId {
 }
 
 export class FeedReader {
-  readonly #deps: Deps;
+  readonly #deps: FeedDeps;
   readonly #logs: FeedLogs;
   readonly #query: FeedQuery;
   readonly #changes = new ByteWriter();
@@ -38,7 +35,7 @@ export class FeedReader {
   readonly #examined = { entries: 0, bytes: 0 };
   #work = 0;
 
-  constructor(deps: Deps, logs: FeedLogs, query: FeedQuery) {
+  constructor(deps: FeedDeps, logs: FeedLogs, query: FeedQuery) {
     this.#deps = deps;
     this.#logs = logs;
     this.#query = query;
@@ -120,8 +117,9 @@ export class FeedReader {
     return check;
   }
 
+  /** For a planted bug. */
   #isActive({ db, group }: LogId): boolean {
-    return group % (1024 >>> this.#deps.backgroundWriter.scope.partitions.bitsOfDatabase(db)) === 0;
+    return group % (SLOT_GROUP_COUNT >>> this.#deps.backgroundWriter.scope.partitions.bitsOfDatabase(db)) === 0;
   }
 
   async #pause(): Promise<void> {

@@ -14,8 +14,8 @@ import { winningSiblingIsTombstone, winningSiblingValueOffset } from '@torc/base
 import { runInBackground } from '@torc/storage/background-errors';
 import { POSITIONS_PER_SLOT_GROUP } from '@torc/storage/flush-marks/mark';
 import { encodeKey, keyRangeOfRingPositions } from '@torc/storage/key';
-import type { NodeParts } from '../node-parts.ts';
 import { RecordWalk } from '../store/record-walk.ts';
+import type { FeedDeps } from './feed-deps.ts';
 import type { FeedLogs } from './feed-logs.ts';
 import { decodeEntry, type LogHead, type LogId, logKeyOf, numberOfEntryKey } from './feed-records.ts';
 import { addHead, type FeedTotals, NO_FEED_TOTALS } from './feed-totals.ts';
@@ -28,11 +28,6 @@ const MAX_ROUND_INTERVAL_MS = 30_000;
 
 /** A step ends after reading this many records or bytes. */
 const STEP = { records: 512, bytes: 1024 * 1024 };
-
-export type FeedTrimmerDeps = Pick<
-  NodeParts,
-  'backgroundWriter' | 'buckets' | 'clock' | 'engine' | 'pacer' | 'ports' | 'stamps'
->;
 
 interface LedLog extends LogId {
   readonly partition: number;
@@ -49,7 +44,7 @@ interface Step extends Pick<LogHead, 'trimmed' | 'trimmedCheck'> {
 export class FeedTrimmer {
   /** By database, the totals of the logs that this node led in the last round. */
   totals: ReadonlyMap<number, FeedTotals> = new Map();
-  readonly #deps: FeedTrimmerDeps;
+  readonly #deps: FeedDeps;
   readonly #logs: FeedLogs;
   readonly #writer: Pick<FeedWriter, 'appendedEntries'>;
   #timer: Timer | undefined;
@@ -62,7 +57,7 @@ export class FeedTrimmer {
   #matchedEntries = 0;
   #sliceBeganMs = 0;
 
-  constructor(deps: FeedTrimmerDeps, logs: FeedLogs, writer: Pick<FeedWriter, 'appendedEntries'>) {
+  constructor(deps: FeedDeps, logs: FeedLogs, writer: Pick<FeedWriter, 'appendedEntries'>) {
     this.#deps = deps;
     this.#logs = logs;
     this.#writer = writer;

@@ -8,15 +8,14 @@
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
-import type { Random } from '@torc/base/ports/random';
 import { SLOT_GROUP_BITS, slotGroupOf } from '@torc/base/position';
 import { decodeRecord } from '@torc/base/record/codec';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
 import { FORMAT_VERSION_WITH_FEEDS } from '@torc/storage/commit-log/frame';
 import { type EngineKey, FIRST_COLLECTION_PAGE_BUCKET } from '@torc/storage/key';
-import type { NodeParts } from '../node-parts.ts';
 import type { KeyWriteCause } from '../store/key-write-signal.ts';
+import type { FeedDeps } from './feed-deps.ts';
 import type { FeedLogs } from './feed-logs.ts';
 import { type FeedEvent, type LogHead, type LogId, writeChange } from './feed-records.ts';
 
@@ -24,11 +23,6 @@ import { type FeedEvent, type LogHead, type LogId, writeChange } from './feed-re
 const ENTRY_BYTES = 64 * 1024;
 
 const NO_KEY = new Uint8Array(0);
-
-export type FeedWriterDeps = Pick<
-  NodeParts,
-  'backgroundWriter' | 'clock' | 'engine' | 'ports' | 'recordStore' | 'stamps'
-> & { readonly random: Random };
 
 /** The changes of one database that are not in its log yet. They all lie in one partition. */
 class UnloggedChanges implements LogId {
@@ -64,13 +58,13 @@ class UnloggedChanges implements LogId {
 export class FeedWriter {
   /** The number of entries that this node has appended since it started. */
   appendedEntries = 0;
-  readonly #deps: FeedWriterDeps;
+  readonly #deps: FeedDeps;
   readonly #logs: FeedLogs;
   readonly #byDatabase: (UnloggedChanges | undefined)[] = [];
   #unlogged: UnloggedChanges[] = [];
   readonly #omitsHints: boolean;
 
-  constructor(deps: FeedWriterDeps, logs: FeedLogs) {
+  constructor(deps: FeedDeps, logs: FeedLogs) {
     const { engine, ports } = deps;
     this.#deps = deps;
     this.#logs = logs;

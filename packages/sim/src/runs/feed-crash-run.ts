@@ -2,7 +2,7 @@
  * Crashes a standalone node with a change feed again and again, at random disk operations. Each key is written once.
  * After each restart, the reader's cursor must be valid, and the feed must have named exactly the keys that exist.
  */
-import { asciiBytes } from '@torc/base/bytes';
+import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { composeNode } from '@torc/node/compose';
 import { type FeedCursor, pageOf } from '@torc/node/feed/feed-page';
@@ -10,7 +10,6 @@ import type { TorcNode } from '@torc/node/node';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
 import { ValueVersionToWrite } from '@torc/node/store/views';
 import { SimClock } from '../clock.ts';
-import { bytesToText } from '../cluster/buckets.ts';
 import { SimulatedCrash } from '../crash.ts';
 import { SimDisk } from '../disk/disk.ts';
 import { CRASH_TIMINGS_IN_OPERATION } from '../disk/operations.ts';
@@ -95,14 +94,14 @@ class FeedCrashRun {
     const page = pageOf(0, this.#cursor, [await this.#settle(node.feeds.readAll(0, query))]);
     if (typeof page === 'string') return `the feed is ${page}`;
     this.#cursor = page.cursor;
-    this.#named.push(...page.changes.map(({ key }) => bytesToText(key)));
+    this.#named.push(...page.changes.map(({ key }) => latin1Text(key)));
     return undefined;
   }
 
   async #compare(node: TorcNode): Promise<string | undefined> {
     const stored: string[] = [];
     const walk = node.keys(0, { from: 0, to: 0xffffffff, maxKeys: Infinity }, ({ bytes, start, end }) => {
-      stored.push(bytesToText(bytes.subarray(start, end)));
+      stored.push(latin1Text(bytes.subarray(start, end)));
       return false;
     });
     await this.#settle(walk);

@@ -9,6 +9,7 @@ import { after, before, describe, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type Cluster, cluster, open, type Torc } from 'torc';
 import { connect } from 'torc/client';
+import { describeChanges } from './changes.ts';
 import { describeTypedStore, promptly } from './conformance.ts';
 import { describeOrderedViews } from './ordered-views.ts';
 
@@ -17,6 +18,7 @@ const timeoutMs = 30_000;
 function describeViews(newStore: Parameters<typeof describeTypedStore>[0]): void {
   describe('views', () => describeTypedStore(newStore));
   describe('ordered views', () => describeOrderedViews(newStore));
+  describe('changes', () => describeChanges(newStore));
 }
 
 describe('a standalone node', () => {

@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, before, describe, it } from 'node:test';
 import { open, type Torc } from 'torc';
+import { describeChanges } from './changes.ts';
 import { collect, describeTypedStore, times } from './conformance.ts';
 import { describeOrderedViews } from './ordered-views.ts';
 
@@ -11,6 +12,7 @@ describe('a store in memory', () => {
   after(() => torc.close());
   describe('views', () => describeTypedStore(() => torc.bucket('default')));
   describe('ordered views', () => describeOrderedViews(() => torc.bucket(0)));
+  describe('changes', () => describeChanges(() => torc.bucket(0)));
 });
 
 it('stores in memory share no data, and take the options of other stores', async () => {

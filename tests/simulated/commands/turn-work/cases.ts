@@ -260,7 +260,7 @@ export const BACKGROUND_COMMANDS: readonly string[] = names(`
   bgsave cluster|countkeysinslot cluster|getkeysinslot info save swapdb torc.backup|close torc.backup|digests
   torc.backup|done torc.backup|entries torc.backup|mark torc.backup|open torc.backup|plan torc.backup|restore
   torc.backup|keep torc.backup|share torc.backup|snapshot torc.compact torc.recover torc.repair torc.scan torc.verify
-  torc.range
+  torc.range torc.feed|cursor torc.feed|info torc.feed|read torc.feed|start torc.feed|stop
 `);
 
 /**

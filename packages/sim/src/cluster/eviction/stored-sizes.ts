@@ -5,7 +5,7 @@ import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { unstoredBytesOf } from '@torc/node/eviction/unstored-bytes';
 import type { RingMember } from '@torc/control/member';
 import { forEachRecordSync } from '@torc/ring/replication/replica-store/record-scan';
-import { databaseOfBucket, KEY_PREFIX_BYTES, readBucketFromKeyPrefix } from '@torc/storage/key';
+import { isFeedBucket, databaseOfBucket, KEY_PREFIX_BYTES, readBucketFromKeyPrefix } from '@torc/storage/key';
 import type { ClusterWorld } from '../cluster-world.ts';
 
 const SETTLED_WITHIN_MS = 60_000;
@@ -46,7 +46,9 @@ function liveBytesOf({ leaders: { partitions }, node }: RingMember, db: number):
   const ranges = [...partitions.all()]
     .filter(({ partition }) => partitions.replicasOf(partition).includes(node.identity.actor))
     .flatMap(({ partition }) => partitions.rangesOf(partition))
-    .filter(({ from }) => databaseOfBucket(readBucketFromKeyPrefix(from, 0)) === db);
+    .filter(({ from }) => databaseOfBucket(readBucketFromKeyPrefix(from, 0)) === db)
+    // A budget does not cover the database's change feed.
+    .filter(({ from }) => !isFeedBucket(readBucketFromKeyPrefix(from, 0)));
   let bytes = 0;
   try {
     for (const range of ranges) {

@@ -1,0 +1,142 @@
+/** The change feed of a ring. The schedules that catch its planted bugs are in `@torc/sim/workloads/feed-scenarios`. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { RESTORED_FILE } from '@torc/ring/membership/cluster-files';
+import { ClusterRun } from '@torc/sim/cluster/cluster-run';
+import { FORMAT_VERSION_WITH_FEEDS } from '@torc/storage/commit-log/frame';
+import { feedBucketOf } from '@torc/storage/key';
+import { type PlainReply, SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
+
+const LAYOUTS = { unsharded: {}, sharded: { unsharded: [] } };
+
+class Reader {
+  readonly ring: SimRing;
+  cursor: PlainReply = null;
+
+  constructor(ring: SimRing) {
+    this.ring = ring;
+  }
+
+  static async start(options: SimRingOptions = {}, keepSeconds = 3600): Promise<Reader> {
+    const reader = new Reader(await SimRing.start({ partitionBits: 3, ...options }));
+    reader.cursor = await reader.ask('n1', `TORC.FEED START KEEP ${keepSeconds}`, 'TORC.FEED CURSOR');
+    return reader;
+  }
+
+  async ask(id: string, ...commands: string[]): Promise<PlainReply> {
+    return (await this.ring.pipeline(id)(...commands)).at(-1) ?? null;
+  }
+
+  /** Returns the flag `current` and the distinct changes in alphabetical order, or the code of an error. */
+  async read(id = 'n2', ...before: string[]): Promise<string> {
+    const reply = await this.ask(id, ...before, `TORC.FEED READ ${String(this.cursor)}`);
+    if (!Array.isArray(reply)) return String(reply).split(' ')[0] as string;
+    const [cursor, current, changes] = reply as [string, number, string[][]];
+    this.cursor = cursor;
+    return [current, ...new Set(changes.map((change) => change.join(' ')).sort())].join();
+  }
+}
+
+for (const [layout, options] of Object.entries(LAYOUTS)) {
+  test(`scripts, commands across slots, hints at each level, expiry and eviction are named: ${layout}`, async () => {
+    const reader = await Reader.start(options);
+    const { ring } = reader;
+    await reader.ask('n3', 'SET a 1', 'RENAME a b', "EVAL redis.call('mset','c',1,'d',1) 2 c d", 'SET e 1 PX 100');
+    for (const level of ['one', 'local_one', 'all'])
+      for (const id of ['n1', 'n2', 'n3']) await reader.ask(id, `TORC.LEVEL WRITE ${level}`, `SET ${level}:${id} 1`);
+    await ring.world.pass(5000);
+    const changes = (await reader.read()).split(',');
+    assert.deepEqual(changes.slice(0, 4), ['1', 'delete a', 'expiry e', 'write a']);
+    assert.equal(changes.length, 3 + 5 + 9);
+    await reader.ask('n1', 'CONFIG SET maxmemory-policy allkeys-lru maxmemory 1');
+    await ring.world.pass(10_000);
+    assert.match(await reader.read(), /delete b,delete c,delete d/);
+    for (const id of ['n1', 'n2', 'n3'])
+      assert.equal(ring.node(id).node.engine.formatVersion, FORMAT_VERSION_WITH_FEEDS);
+  });
+
+  test(`a cursor survives failovers, and a returning replica gets the trimmed feed: ${layout}`, async () => {
+    const reader = await Reader.start(options, 20);
+    const { ring } = reader;
+    const leader = ring.leader('k') as string;
+    const [other = ''] = ['n1', 'n2', 'n3'].filter((id) => id !== leader);
+    await reader.ask(other, 'SET k 1');
+    ring.sim(leader).crash('process');
+    await ring.world.pass(3000);
+    await reader.ask(other, 'SET l 1');
+    assert.equal(await reader.read(other), '1,write k,write l');
+    await ring.world.pass(30_000);
+    await ring.startNode(leader);
+    await ring.world.pass(10_000);
+    await reader.ask(leader, 'SET m 1');
+    assert.equal(await reader.read(leader), '1,write m');
+    assert.equal(ring.node(leader).node.engine.valueCount(feedBucketOf(0)), 1024 + 1);
+  });
+}
+
+test('the other partitions are read while one has no leader, but no page is current', async () => {
+  const reader = await Reader.start({ nodes: 5, unsharded: [] });
+  const { ring } = reader;
+  const keys = Array.from({ length: 40 }, (_, n) => `k${n}`);
+  await reader.ask('n1', ...keys.map((key) => `SET ${key} 1`));
+  const down = ring.replicas('k0').slice(0, 2);
+  const [up = ''] = ring.replicas('k0').slice(2);
+  for (const id of down) ring.sim(id).crash('process');
+  await ring.world.pass(3000);
+  const first = (await reader.read(up)).split(',');
+  assert.deepEqual([first[0], first.length > 1, first.includes('write k0')], ['0', true, false]);
+  assert.equal(await reader.read(up), '-UNAVAILABLE');
+  for (const id of down) await ring.startNode(id);
+  await ring.world.pass(5000);
+  const rest = (await reader.read(up)).split(',');
+  assert.deepEqual([rest[0], first.length + rest.length], ['1', keys.length + 2]);
+});
+
+test('a cursor from before a restore or an accepted loss is refused', async () => {
+  const reader = await Reader.start({ unsharded: [] });
+  const { ring } = reader;
+  await reader.ask('n3', 'TORC.RECOVER ACCEPT-LOSS');
+  await ring.world.pass(2000);
+  assert.equal(await reader.read(), '-RESYNC');
+
+  reader.cursor = await reader.ask('n1', 'TORC.FEED CURSOR');
+  for (const member of ring.world.members) {
+    member.disk.create(RESTORED_FILE).close();
+    member.disk.syncDirectory('cluster');
+    member.crash('process');
+  }
+  await Promise.all(ring.world.members.map(({ id }) => ring.startNode(id)));
+  assert.match(await reader.read(), /^-(RESYNC|UNAVAILABLE)$/);
+  await ring.world.pass(10_000);
+  assert.equal(await reader.read(), '-RESYNC');
+  reader.cursor = await reader.ask('n1', 'TORC.FEED CURSOR');
+  await reader.ask('n3', 'SET k v');
+  assert.equal(await reader.read(), '1,write k');
+});
+
+test('a user sees only readable keys, and cannot stop the feed', async () => {
+  const reader = await Reader.start();
+  await reader.ask('n1', 'ACL SETUSER app on nopass +@read ~app:* %W~log:*', 'MSET app:1 v log:1 v secret v');
+  assert.equal(await reader.read('n1', 'AUTH app x'), '1,write app:1');
+  assert.match(String(await reader.ask('n1', 'AUTH app x', 'TORC.FEED STOP')), /^-NOPERM/);
+});
+
+test('a feed cannot be started while a member runs release 0.5', async () => {
+  const ring = await SimRing.start({ absent: ['n3'] });
+  await ring.startNode('n3', 5);
+  await ring.world.pass(3000);
+  assert.match(String(await ring.pipeline('n1')('TORC.FEED START')), /^-UNAVAILABLE .* n3 runs an older release/);
+});
+
+test('readers keep their copies under random faults', async () => {
+  const plan = {
+    seed: 1,
+    operations: 200,
+    pace: 'trickle',
+    dcs: 1,
+    hasCollections: false,
+    hasEpisodes: false,
+  } as const;
+  const { violations, reached } = await new ClusterRun({ ...plan, hasFeeds: true }).run();
+  assert.deepEqual([violations, reached.has('judged: copies from a feed')], [[], true]);
+});

@@ -1,0 +1,138 @@
+/** The change feed of a standalone node: its writers, its bounds, and its errors (`docs/internals/change-feed.md`). */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import { runFeedCrashes } from '@torc/sim/runs/feed-crash-run';
+import { FORMAT_VERSION_WITH_FEEDS } from '@torc/storage/commit-log/frame';
+import { feedBucketOf } from '@torc/storage/key';
+import { PlainClient } from '../../support/simulated-server/plain-client.ts';
+import { RespWorld, type RespWorldOptions } from '../../support/simulated-server/resp-world.ts';
+
+class Reader {
+  readonly world: RespWorld;
+  cursor = '';
+
+  constructor(world: RespWorld) {
+    this.world = world;
+  }
+
+  static async start(keepSeconds = 3600, options: RespWorldOptions = {}): Promise<Reader> {
+    const reader = new Reader(await RespWorld.open({ ...options, hasLedger: false }));
+    assert.ok(reader.world.node.engine.formatVersion < FORMAT_VERSION_WITH_FEEDS);
+    reader.cursor = await reader.ask(`TORC.FEED START KEEP ${keepSeconds}`, 'TORC.FEED CURSOR');
+    return reader;
+  }
+
+  /** Returns the last reply. */
+  async ask(...commands: string[]): Promise<string> {
+    const client = new PlainClient(this.world);
+    client.send(...commands);
+    assert.ok(await this.world.scheduler.runUntil(() => client.replies.length >= commands.length, 10_000));
+    return client.replies.at(-1) as string;
+  }
+
+  /** Returns the flag `current`, and the events and keys. */
+  async read(options = ''): Promise<string> {
+    const reply = await this.ask(`TORC.FEED READ ${this.cursor} ${options}`.trim());
+    if (!reply.includes('AQ')) return reply;
+    const [cursor = '', ...words] = reply.match(/[^\s[\],"]+/g) ?? [];
+    this.cursor = cursor;
+    return words.join(' ');
+  }
+
+  get storedEntries(): number {
+    return Math.max(0, this.world.node.engine.valueCount(feedBucketOf(0)) - 1024);
+  }
+}
+
+test('every kind of write names its keys, in commit order', async () => {
+  const reader = await Reader.start();
+  assert.equal(reader.world.node.engine.formatVersion, FORMAT_VERSION_WITH_FEEDS);
+  for (const [commands, expected] of [
+    [['SET a 1', 'GET a', 'DEL missing', 'RENAME a b'], /^write a (write b delete a|delete a write b)$/],
+    [['MULTI', 'HSET h f v', 'RPUSH l x', 'EXEC', 'HSET h g v'], /^write h write l write h$/],
+    [["EVAL return(redis.call('incr','n')) 0"], /^write n$/],
+    [['MOVE b 1'], /^delete b$/],
+    [['SELECT 1', 'SET other v', 'COPY b c DB 0'], /^write c$/],
+    [['DEL h l n', 'SWAPDB 0 1'], /^delete h delete l delete n (?=.*delete c)(?=.*write b)(?=.*write other)/],
+    [['FLUSHDB'], /^(delete (b|other) ?){2}$/],
+  ] as const) {
+    await reader.ask(...commands);
+    assert.match((await reader.read()).replace(/^1 /, ''), expected, commands.join());
+  }
+});
+
+test('an expiry is named, even if a compaction could have dropped the value first', async () => {
+  const reader = await Reader.start();
+  const { node, scheduler } = reader.world;
+  await reader.ask('SET k v PX 500', 'HSETEX h PX 500 FIELDS 1 f v', 'HSET h g v');
+  await scheduler.settle(node.flush());
+  await reader.read();
+  await scheduler.runFor(501);
+  assert.equal((await node.engine.parts.purgeRule()).wallMs ?? 0, 0);
+  await scheduler.runFor(5000);
+  assert.match(await reader.read(), /^1 (?=.*expiry k)(?=.*write h)/);
+});
+
+test('a page ends with the entry that reaches COUNT, and a prefix selects keys', async () => {
+  const reader = await Reader.start();
+  const long = Array.from({ length: 100 }, (_, n) => `${n}`.padEnd(1000, '.'));
+  for (const command of ['MSET a 1 b 1', 'SET c 1', `MSET ${long.join(' v ')} v`, 'SET ab 1'])
+    await reader.ask(command);
+  assert.deepEqual([await reader.read('COUNT 1'), await reader.read('COUNT 1')], ['0 write a write b', '0 write c']);
+  assert.equal((await reader.read('COUNT 1')).match(/write/g)?.length, 66);
+  assert.equal(await reader.read('PREFIX a'), '1 write ab');
+});
+
+test('retention frees the entries without a reader, and a stop frees everything', async () => {
+  const reader = await Reader.start(10);
+  const { node, scheduler } = reader.world;
+  for (let n = 0; n < 1200; n += 1) await reader.ask(`SET k${n} v`);
+  await scheduler.runFor(5000);
+  await reader.ask('SET late v');
+  assert.equal(reader.storedEntries, 1201);
+  await scheduler.runFor(8000);
+  assert.equal(reader.storedEntries, 1);
+  assert.match(await reader.read(), /RESYNC the feed no longer has/);
+  assert.match(await reader.ask('TORC.FEED INFO'), /state.*on.*keep-seconds.*10.*bytes.*71.*age-seconds.*8/s);
+  await reader.ask('TORC.FEED STOP', 'SET unlogged v');
+  await scheduler.runFor(3000);
+  assert.equal(node.engine.valueCount(feedBucketOf(0)), 0);
+  assert.match(await reader.read(), /NOFEED/);
+});
+
+test('a full disk frees the entries, and a refused write is not named', async () => {
+  const reader = await Reader.start(3600, { engine: { reserveBytes: 1 << 16 } });
+  const { disk, scheduler } = reader.world;
+  await reader.ask('SET k v');
+  const early = reader.cursor;
+  await reader.read();
+  reader.world.fill(0);
+  assert.match(await reader.ask(`SET large ${'x'.repeat(1 << 20)}`), /DISKFULL/);
+  await scheduler.runFor(3000);
+  assert.deepEqual([reader.storedEntries, await reader.read()], [0, '1']);
+  assert.match(await reader.ask(`TORC.FEED READ ${early}`), /RESYNC/);
+  disk.capacityBytes = Infinity;
+  await scheduler.runFor(5000);
+  await reader.ask('SET later v');
+  assert.equal(await reader.read(), '1 write later');
+});
+
+test('a wrong cursor or option gets an error that names the cause', async () => {
+  const [reader, foreign] = [await Reader.start(), await Reader.start(3600, { seed: 2 })];
+  const read = `TORC.FEED READ ${reader.cursor}`;
+  for (const [commands, expected] of [
+    [[`TORC.FEED READ ${foreign.cursor}`], /RESYNC the cursor is from another feed/],
+    [[read.slice(0, -2)], /ERR invalid cursor/],
+    [['TORC.FEED READ é'], /ERR invalid cursor/],
+    [['SELECT 1', read], /ERR the cursor belongs to database 0/],
+    [[`${read} COUNT 0`], /ERR COUNT must be/],
+    [[`${read} PREFIX`], /ERR syntax error/],
+    [['TORC.FEED START KEEP 0'], /ERR KEEP must be/],
+    [['MULTI', read], /not allowed inside a transaction/],
+  ] as const)
+    assert.match(await reader.ask(...commands), expected);
+});
+
+test('crashes lose no name, and name no lost write', async () => {
+  for (const seed of [1, 2, 3]) assert.deepEqual(await runFeedCrashes(seed), []);
+});
