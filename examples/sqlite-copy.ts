@@ -14,7 +14,7 @@ import { z } from 'zod';
 const Product = z.object({ name: z.string(), price: z.number() });
 
 const [url, file = ':memory:'] = process.argv.slice(2);
-const sql = new DatabaseSync(file);
+const sql = new DatabaseSync(file, { timeout: 5000 });
 sql.exec(`
   PRAGMA journal_mode = WAL;
   CREATE TABLE IF NOT EXISTS products (id TEXT PRIMARY KEY, name TEXT, price REAL, is_stale INTEGER);

@@ -15,6 +15,8 @@ import { benchEngine } from './engine/engine.ts';
 import { ENGINE_COMMAND } from './engine/options.ts';
 import { benchFailover } from './failover/failover.ts';
 import { FAILOVER_COMMAND } from './failover/options.ts';
+import { benchFeed } from './feed/feed.ts';
+import { FEED_COMMAND } from './feed/options.ts';
 import { benchImport } from './import/import.ts';
 import { IMPORT_COMMAND } from './import/options.ts';
 import { benchLatency } from './latency/latency.ts';
@@ -69,6 +71,7 @@ export function benchProgram(): Command {
     ENGINE_COMMAND.create(benchEngine),
     SIZE_COMMAND.create(benchSize),
     RANGES_COMMAND.create(benchRanges),
+    FEED_COMMAND.create(benchFeed),
     FAILOVER_COMMAND.create(benchFailover),
     OVERLOAD_COMMAND.create(benchOverload),
     RECOVERY_COMMAND.create(benchRecovery),

@@ -46,7 +46,7 @@ export const EXIT_CODES: readonly ExitCodeRow[] = [
     commands: ['changes'],
     means: [
       'with `--no-follow`, all changes were printed',
-      'there is no feed, or the cursor is invalid',
+      'there is no feed, the cursor is invalid, or reading failed',
       USAGE_OR_UNREACHABLE,
     ],
   },

@@ -1,6 +1,6 @@
 /** The change feed through the CLI and through server-sent events, and after the restore of a checkpoint. */
 import assert from 'node:assert/strict';
-import { cpSync, readdirSync, writeFileSync } from 'node:fs';
+import { readdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { HttpClient, httpPortOf } from '@torc/testkit/clients/http-client';
@@ -52,15 +52,15 @@ test('torc changes continues from its cursor file, and torc db and the metrics s
 });
 
 test('a restored checkpoint refuses the cursors from before it', async (t) => {
-  const { node, place, ask } = await start(t);
+  const { node, ask } = await start(t);
   await ask('TORC.FEED', 'START');
   const cursor = await ask('TORC.FEED', 'CURSOR');
   await ask('SAVE');
-  const [saved = ''] = readdirSync(join(node.directory, 'checkpoints'));
-  cpSync(join(node.directory, 'checkpoints', saved), join(place.folder, 'copy'), { recursive: true });
+  const [saved = ''] = readdirSync(join(node.folder, 'checkpoints'));
+  await node.stop();
   await node.restart();
   assert.doesNotMatch(await ask('TORC.FEED', 'READ', cursor), /RESYNC/);
-  await using restored = await TorcProcess.startOn(join(place.folder, 'copy'));
+  await using restored = await TorcProcess.startOn(join(node.folder, 'checkpoints', saved));
   using client = await RawRespClient.connect(restored.port);
   assert.match(replyToText(await client.command('TORC.FEED', 'READ', cursor)), /RESYNC/);
 });
@@ -85,7 +85,7 @@ test("a browser's EventSource resumes after a restart, and gets keys as text", {
   const seen: string[] = [];
   const expect = async (next: string): Promise<void> => {
     seen.push(next);
-    await page.waitForFunction(`seen.length >= ${seen.length}`, undefined, { timeout: LIMIT_MS });
+    await until(next, LIMIT_MS, async () => Number(await page.evaluate('seen.length')) >= seen.length);
     assert.deepEqual(await page.evaluate('seen'), seen);
   };
   await expect('resync');

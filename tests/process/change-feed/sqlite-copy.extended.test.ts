@@ -8,7 +8,7 @@ import { DatabaseSync } from 'node:sqlite';
 import { test } from 'node:test';
 import { setTimeout } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { FEW_PARTITIONS, TorcRing } from '@torc/testkit/processes/torc-ring';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { Redis } from 'ioredis';
 
@@ -25,9 +25,11 @@ async function write(redis: Redis, signal: AbortSignal): Promise<void> {
 }
 
 test('the copy equals the database', { timeout: 600_000 }, async (t) => {
-  await using ring = await TorcRing.start({ flags: FEW_PARTITIONS });
+  await using ring = await TorcRing.start();
   await ring.run('torc db feed 0');
   const file = join(ring.place.folder, 'copy.db');
+  using copy = new DatabaseSync(file, { timeout: 10_000 });
+  copy.exec('PRAGMA journal_mode = WAL');
   const startReader = (port: number) =>
     spawn(process.execPath, ['--conditions=torc-src', EXAMPLE, `redis://127.0.0.1:${port}`, file], {
       stdio: 'inherit',
@@ -38,6 +40,12 @@ test('the copy equals the database', { timeout: 600_000 }, async (t) => {
   t.after(() => [reader.kill('SIGKILL'), redis.disconnect(), writing.abort()]);
   const written = write(redis, writing.signal);
   const leader = async (): Promise<string> => JSON.parse((await ring.run('torc db --json')).text).databases[0].leader;
+  // The example fails at once if its node is down when it starts.
+  const untilCopied = async (): Promise<void> => {
+    const id = `started-${reader.pid}`;
+    await redis.set(`product:${id}`, JSON.stringify({ name: id, price: 0 }));
+    await until('the example runs', 60_000, () => copy.prepare('SELECT 1 FROM products WHERE id = ?').get(id));
+  };
   const disturb = async (victim: string): Promise<void> => {
     await ring.node(victim).kill();
     await setTimeout(1500);
@@ -45,18 +53,21 @@ test('the copy equals the database', { timeout: 600_000 }, async (t) => {
     assert.ok(reader.kill('SIGKILL'), 'the example must have survived the failover');
     await once(reader, 'exit');
     reader = startReader(ring.node(1).port);
-    await setTimeout(2500);
+    await untilCopied();
   };
 
+  await until('the table exists', 60_000, () =>
+    copy.prepare("SELECT 1 FROM sqlite_master WHERE name = 'progress'").get(),
+  );
+  await untilCopied();
   for (let kills = 0; kills < 2; kills += 1) await disturb(await until('a leader is known', 60_000, leader));
-  const added = await ring.standby('n4', ...FEW_PARTITIONS);
+  const added = await ring.standby('n4');
   await ring.run(`torc add 127.0.0.1:${added.port} --yes`);
   assert.match((await ring.run('torc db')).text, /\n +0 +default +sharded/);
   for (const victim of ['n2', 'n3']) await disturb(victim);
   writing.abort();
   await written;
 
-  using copy = new DatabaseSync(file, { timeout: 10_000 });
   const count = await until('the copy equals the database', 60_000, async () => {
     const keys = (await redis.keys('product:*')).sort();
     const stored = (await redis.mget(keys)).map((value, at) => [keys[at], JSON.parse(value ?? '{}').price]);

@@ -41,7 +41,7 @@ for (const [layout, options] of Object.entries(LAYOUTS)) {
   test(`scripts, commands across slots, hints at each level, expiry and eviction are named: ${layout}`, async () => {
     const reader = await Reader.start(options);
     const { ring } = reader;
-    await reader.ask('n3', 'SET a 1', 'RENAME a b', "EVAL redis.call('mset','c',1,'d',1) 2 c d", 'SET e 1 PX 100');
+    await reader.ask('n3', 'SET a 1', 'RENAME a b', `EVAL "redis.call('mset','c',1,'d',1)" 2 c d`, 'SET e 1 PX 100');
     for (const level of ['one', 'local_one', 'all'])
       for (const id of ['n1', 'n2', 'n3']) await reader.ask(id, `TORC.LEVEL WRITE ${level}`, `SET ${level}:${id} 1`);
     await ring.world.pass(5000);
@@ -105,7 +105,7 @@ test('a cursor from before a restore or an accepted loss is refused', async () =
     member.disk.syncDirectory('cluster');
     member.crash('process');
   }
-  await Promise.all(ring.world.members.map(({ id }) => ring.startNode(id)));
+  for (const { id } of ring.world.members) await ring.startNode(id);
   assert.match(await reader.read(), /^-(RESYNC|UNAVAILABLE)$/);
   await ring.world.pass(10_000);
   assert.equal(await reader.read(), '-RESYNC');
@@ -117,6 +117,10 @@ test('a cursor from before a restore or an accepted loss is refused', async () =
 test('a user sees only readable keys, and cannot stop the feed', async () => {
   const reader = await Reader.start();
   await reader.ask('n1', 'ACL SETUSER app on nopass +@read ~app:* %W~log:*', 'MSET app:1 v log:1 v secret v');
+  await reader.ask('n1', 'SET later v');
+  const guess = (prefix: string) =>
+    reader.ask('n1', 'AUTH app x', `TORC.FEED READ ${String(reader.cursor)} PREFIX ${prefix} COUNT 1`);
+  assert.deepEqual(await guess('sec'), await guess('sed'));
   assert.equal(await reader.read('n1', 'AUTH app x'), '1,write app:1');
   assert.match(String(await reader.ask('n1', 'AUTH app x', 'TORC.FEED STOP')), /^-NOPERM/);
 });

@@ -27,6 +27,7 @@ class Reader {
     const client = new PlainClient(this.world);
     client.send(...commands);
     assert.ok(await this.world.scheduler.runUntil(() => client.replies.length >= commands.length, 10_000));
+    client.socket.destroy();
     return client.replies.at(-1) as string;
   }
 
@@ -64,13 +65,13 @@ test('every kind of write names its keys, in commit order', async () => {
 test('an expiry is named, even if a compaction could have dropped the value first', async () => {
   const reader = await Reader.start();
   const { node, scheduler } = reader.world;
-  await reader.ask('SET k v PX 500', 'HSETEX h PX 500 FIELDS 1 f v', 'HSET h g v');
+  await reader.ask('SET k v PX 500', 'HSETEX h PX 500 FIELDS 1 f v');
   await scheduler.settle(node.flush());
   await reader.read();
   await scheduler.runFor(501);
-  assert.equal((await node.engine.parts.purgeRule()).wallMs ?? 0, 0);
+  assert.equal((await scheduler.settle(Promise.resolve(node.engine.parts.purgeRule()))).wallMs, 0);
   await scheduler.runFor(5000);
-  assert.match(await reader.read(), /^1 (?=.*expiry k)(?=.*write h)/);
+  assert.match(await reader.read(), /^1 (?=.*expiry k)(?=.*expiry h)/);
 });
 
 test('a page ends with the entry that reaches COUNT, and a prefix selects keys', async () => {
@@ -84,16 +85,16 @@ test('a page ends with the entry that reaches COUNT, and a prefix selects keys',
 });
 
 test('retention frees the entries without a reader, and a stop frees everything', async () => {
-  const reader = await Reader.start(10);
+  const reader = await Reader.start(1000);
   const { node, scheduler } = reader.world;
   for (let n = 0; n < 1200; n += 1) await reader.ask(`SET k${n} v`);
-  await scheduler.runFor(5000);
+  await scheduler.runFor(500_000);
   await reader.ask('SET late v');
   assert.equal(reader.storedEntries, 1201);
-  await scheduler.runFor(8000);
+  await scheduler.runFor(800_000);
   assert.equal(reader.storedEntries, 1);
   assert.match(await reader.read(), /RESYNC the feed no longer has/);
-  assert.match(await reader.ask('TORC.FEED INFO'), /state.*on.*keep-seconds.*10.*bytes.*71.*age-seconds.*8/s);
+  assert.match(await reader.ask('TORC.FEED INFO'), /state.*on.*keep-seconds.*1000.*bytes.*71.*age-seconds.*80\d/s);
   await reader.ask('TORC.FEED STOP', 'SET unlogged v');
   await scheduler.runFor(3000);
   assert.equal(node.engine.valueCount(feedBucketOf(0)), 0);
@@ -113,6 +114,30 @@ test('a full disk frees the entries, and a refused write is not named', async ()
   assert.match(await reader.ask(`TORC.FEED READ ${early}`), /RESYNC/);
   disk.capacityBytes = Infinity;
   await scheduler.runFor(5000);
+  await reader.ask('SET later v');
+  assert.equal(await reader.read(), '1 write later');
+});
+
+test('damaged heads fail a read, and a stop and a start replace them', async () => {
+  const reader = await Reader.start();
+  const { disk, node, scheduler } = reader.world;
+  await reader.ask('SET k v');
+  await scheduler.settle(node.flush());
+  const table = disk.inspect().find(({ path }) => path.startsWith('table-')) ?? assert.fail();
+  // The last flushed memtable serves as a cache.
+  await reader.ask('SELECT 1', 'SET other v');
+  await scheduler.settle(node.flush());
+  for (const offset of [100, table.sizeBytes >>> 1]) disk.flipBit(table.path, offset, 0);
+  node.engine.parts.records.clear();
+  node.engine.parts.cache.resize(0);
+  assert.match(await reader.read(), /DAMAGED .* stop and start the feed/);
+  assert.match(await reader.ask('TORC.DB LIST'), /"db":0/);
+  assert.equal(await reader.ask('TORC.FEED STOP'), 'OK');
+  await scheduler.runFor(10_000);
+  const { publishedRecords } = node.engine;
+  await scheduler.runFor(10_000);
+  assert.equal(node.engine.publishedRecords, publishedRecords);
+  reader.cursor = await reader.ask('TORC.FEED START', 'TORC.FEED CURSOR');
   await reader.ask('SET later v');
   assert.equal(await reader.read(), '1 write later');
 });

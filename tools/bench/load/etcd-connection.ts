@@ -6,6 +6,7 @@
  *     message PutRequest    { bytes key = 1; bytes value = 2; }
  *     message RangeRequest  { bytes key = 1; bytes range_end = 2; ...; bool keys_only = 8; }
  *     message RangeResponse { ...; repeated KeyValue kvs = 2; int64 count = 4; }
+ *     message WatchRequest  { WatchCreateRequest create_request = 1; }, which begins like a RangeRequest
  *     message KeyValue      { ...; bytes value = 5; }
  */
 import { once } from 'node:events';
@@ -55,10 +56,30 @@ export async function openEtcdLister(
   return { list, close: () => session.close() };
 }
 
-/** Makes one gRPC call. Resolves to the reply, or to `undefined` if its status is not OK. */
-function call(session: ClientHttp2Session, method: string, fields: readonly Buffer[]): Promise<Buffer | undefined> {
+/**
+ * Calls `onKey` for each key with the prefix that changes. Resolves when the watch runs, to a function that ends it.
+ */
+export async function watchEtcd(port: number, prefix: string, onKey: (key: string) => void): Promise<() => void> {
+  const session = connect(`http://127.0.0.1:${port}`).on('error', () => {});
+  const stream = session.request({ ':path': '/etcdserverpb.Watch/Watch', ...HEADERS }).on('error', () => {});
+  const range = Buffer.concat([field(1, prefix), field(2, `${prefix}~`)]);
+  stream.write(messageOf([field(1, range.toString('latin1'))]));
+  await once(stream, 'data');
+  const names = new RegExp(`${prefix}\\d{${keyNameOf(0).length - prefix.length}}`, 'g');
+  stream.on('data', (chunk: Buffer) => {
+    for (const [key] of chunk.toString('latin1').matchAll(names)) onKey(key);
+  });
+  return () => session.destroy();
+}
+
+function messageOf(fields: readonly Buffer[]): Buffer {
   const message = Buffer.concat([Buffer.alloc(PREFIX_BYTES), ...fields]);
   message.writeUInt32BE(message.length - PREFIX_BYTES, 1);
+  return message;
+}
+
+/** Makes one gRPC call. Resolves to the reply, or to `undefined` if its status is not OK. */
+function call(session: ClientHttp2Session, method: string, fields: readonly Buffer[]): Promise<Buffer | undefined> {
   return new Promise((resolve, reject) => {
     const chunks: Buffer[] = [];
     let isOk = false;
@@ -70,7 +91,7 @@ function call(session: ClientHttp2Session, method: string, fields: readonly Buff
       })
       .on('error', reject)
       .on('close', () => resolve(isOk ? Buffer.concat(chunks) : undefined))
-      .end(message);
+      .end(messageOf(fields));
   });
 }
 

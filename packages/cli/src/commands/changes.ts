@@ -14,6 +14,9 @@ interface ChangesFlags extends KeyCommandFlags {
   readonly follow: boolean;
 }
 
+const WARN_EVERY_MS = 10_000;
+const GIVE_UP_MS = 30_000;
+
 export function changesCommand(): Command {
   const command = new Command('changes')
     .summary('follow the change feed')
@@ -22,7 +25,7 @@ export function changesCommand(): Command {
     )
     .option('--prefix <text>', 'print only keys with this prefix')
     .option('--cursor-file <file>', 'continue where the last run with this file and prefix has ended')
-    .option('--no-follow', 'exit as soon as all changes have been printed');
+    .option('--no-follow', 'exit as soon as all changes have been printed, or after 30 s of failures');
   addDataCommandOptions(command);
   addExamples(command, {
     examples: [
@@ -41,10 +44,17 @@ async function run(flags: ChangesFlags): Promise<void> {
   const { cursorFile, follow, prefix } = flags;
   await withStoreConnection(flags, async (store) => {
     let cursor = cursorFile === undefined ? undefined : await readCursor(cursorFile);
-    for await (const page of store.changes({ prefix, cursor })) {
+    let [pageMs, warnedMs] = [performance.now(), -Infinity];
+    const onRetry = (error: Error): void => {
+      if (!follow && performance.now() > pageMs + GIVE_UP_MS) throw error;
+      if (performance.now() < warnedMs + WARN_EVERY_MS) return;
+      warnedMs = performance.now();
+      process.stderr.write(`torc: ${error.message}: trying again\n`);
+    };
+    for await (const page of store.changes({ prefix, cursor, onRetry })) {
       await new Promise<void>((resolve) => void process.stdout.write(linesOf(page), (error) => error ?? resolve()));
       if (cursorFile !== undefined && page.cursor !== cursor) await saveCursor(cursorFile, page.cursor);
-      ({ cursor } = page);
+      [cursor, pageMs] = [page.cursor, performance.now()];
       if (page.isCurrent && !follow) break;
     }
     return 0;

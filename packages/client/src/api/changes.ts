@@ -13,9 +13,16 @@ export interface ChangesOptions extends Pick<CallOptions, 'timeoutMs'> {
   readonly cursor?: string | undefined;
   /** Ends the loop without an error. */
   readonly signal?: AbortSignal;
+  /** Is called for each failure that the loop waits through. If it throws, the loop ends with that error. */
+  readonly onRetry?: ((error: TorcError) => void) | undefined;
 }
 
-export const CHANGES_OPTIONS: KnownOptions<ChangesOptions> = { cursor: 'other', timeoutMs: 'other', signal: 'other' };
+export const CHANGES_OPTIONS: KnownOptions<ChangesOptions> = {
+  cursor: 'other',
+  onRetry: 'other',
+  timeoutMs: 'other',
+  signal: 'other',
+};
 
 /** The options of `Store.startFeed`. */
 export interface FeedOptions extends CallOptions {
@@ -34,7 +41,7 @@ export interface FollowedKeys<Change> extends Pick<FeedSource<Change>, 'fetch'> 
 
 /** The first `next` calls `prepare`, with the options for its reads, and rejects with its error. */
 export function changesOf<Change>(
-  { cursor, signal: callersSignal, timeoutMs }: ChangesOptions,
+  { cursor, onRetry, signal: callersSignal, timeoutMs }: ChangesOptions,
   prepare: (options: CallOptions) => FollowedKeys<Change>,
 ): AsyncGenerator<ChangePage<Change>, void, undefined> {
   return endlessIteration(callersSignal, async function* (signal) {
@@ -45,7 +52,7 @@ export function changesOf<Change>(
     if (cursor !== undefined && typeof cursor !== 'string')
       throw new TorcError('invalid', 'the cursor must be a string');
     try {
-      yield* followFeed(sourceOf(followed, options), cursor);
+      yield* followFeed({ ...sourceOf(followed, options), onRetry }, cursor);
     } catch (error) {
       if (!isEndOfIteration(error, followed.calls)) throw error;
     }
@@ -77,7 +84,7 @@ async function readFeed(
     // An event that a later release adds may concern any key, as `all` does.
     return changes.every(isKeyChange) ? { cursor: textIn(cursor), isCurrent: isCurrent === 1, changes } : undefined;
   } catch (error) {
-    if (!(error instanceof TorcError && error.message.startsWith('RESYNC '))) throw error;
+    if (!(error instanceof TorcError && error.code === 'resync')) throw error;
     return undefined;
   }
 }

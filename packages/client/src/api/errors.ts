@@ -23,6 +23,8 @@
  * - `closed`: the store was closed, or its node was stopped.
  * - `protocol`: a node sent a malformed reply.
  * - `script`: a Lua script is invalid, was stopped, or raised or returned an error. It may have written before that.
+ * - `no-feed`: the database has no change feed.
+ * - `resync`: the change feed cannot continue from this cursor. `changes` handles that itself.
  */
 export type TorcErrorCode =
   | 'invalid'
@@ -41,7 +43,9 @@ export type TorcErrorCode =
   | 'unsupported'
   | 'closed'
   | 'protocol'
-  | 'script';
+  | 'script'
+  | 'no-feed'
+  | 'resync';
 
 /** The error class of the library. Every code except `unknown` and `script` guarantees that nothing was written. */
 export class TorcError extends Error {

@@ -5,7 +5,7 @@
  * 2. A page has a cursor only if it and the earlier pages have every change up to there.
  */
 import { bytesToMapKey } from './bytes.ts';
-import { isTransient } from './errors.ts';
+import { isTransient, type TorcError } from './errors.ts';
 
 /** A change of a key. A listed key counts as written. */
 export interface KeyChange<Key = Uint8Array> {
@@ -42,6 +42,7 @@ export interface FeedSource<Change> {
   fetch(changes: readonly KeyChange[]): Promise<{ readonly fetched: Change[]; readonly count: number }>;
   pause(ms: number): Promise<void>;
   monotonicMs(): number;
+  readonly onRetry?: ((error: TorcError) => void) | undefined;
 }
 
 /** Published in `docs/reference/limits.md`. */
@@ -63,17 +64,17 @@ async function* listing<Change>(source: FeedSource<Change>): Pages<Change, strin
   for (; ; await source.pause(RETRY_MS)) {
     const cursor = await untilDone(source, () => source.takeCursor());
     let beginsListing = true;
-    try {
-      for await (const keys of source.list()) {
-        const listed = keys.map((key) => ({ event: 'write', key }) as const);
-        for await (const { changes } of fetchAll(source, listed)) {
-          yield { ...PLAIN, beginsListing, changes, cursor: undefined };
-          beginsListing = false;
-        }
+    let failure: TorcError | undefined;
+    for await (const keys of untilFailure(source.list(), (error) => (failure = error))) {
+      const listed = keys.map((key) => ({ event: 'write', key }) as const);
+      for await (const { changes } of fetchAll(source, listed)) {
+        yield { ...PLAIN, beginsListing, changes, cursor: undefined };
+        beginsListing = false;
       }
-    } catch (error) {
-      if (isTransient(error)) continue;
-      throw error;
+    }
+    if (failure !== undefined) {
+      source.onRetry?.(failure);
+      continue;
     }
     yield { ...PLAIN, beginsListing, changes: [], endsListing: true, cursor };
     return cursor;
@@ -129,6 +130,16 @@ async function untilDone<T>(source: FeedSource<unknown>, attempt: () => Promise<
       return await attempt();
     } catch (error) {
       if (!isTransient(error)) throw error;
+      source.onRetry?.(error);
     }
+  }
+}
+
+async function* untilFailure<T>(items: AsyncIterable<T>, onFailure: (error: TorcError) => void): AsyncGenerator<T> {
+  try {
+    yield* items;
+  } catch (error) {
+    if (!isTransient(error)) throw error;
+    onFailure(error);
   }
 }

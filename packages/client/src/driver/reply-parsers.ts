@@ -23,6 +23,8 @@ const CODES: Readonly<Record<string, TorcErrorCode>> = {
   DAMAGED: 'damaged',
   IOERR: 'io',
   STOPPED: 'unavailable',
+  NOFEED: 'no-feed',
+  RESYNC: 'resync',
 };
 
 const UNSUPPORTED =

@@ -1,7 +1,8 @@
 /** Asks the leaders of a database, or a standalone node, for their shares of its change feed. */
+import { DamageError } from '@torc/base/errors';
 import { totalsOf } from '@torc/node/feed/feed-page';
 import { type FeedStatus, feedStatusOf } from '@torc/node/feed/feed-totals';
-import type { RejectedOutcome } from '@torc/ring/outcome';
+import { type RejectedOutcome, rejectedOutcome } from '@torc/ring/outcome';
 import type { FeedQuery, FeedShare } from '@torc/wire/peer/feed-messages';
 import type { Call } from '../call.ts';
 
@@ -16,7 +17,13 @@ export async function readShares(
   query: FeedQuery,
   timeoutMs?: number,
 ): Promise<readonly FeedShare[] | RejectedOutcome> {
-  return ringHost?.ring.readFeed(db, query, timeoutMs) ?? [await node.whileOpen(node.feeds.readAll(db, query))];
+  if (ringHost !== undefined) return ringHost.ring.readFeed(db, query, timeoutMs);
+  try {
+    return [await node.whileOpen(node.feeds.readAll(db, query))];
+  } catch (error) {
+    if (!(error instanceof DamageError)) throw error;
+    return rejectedOutcome('damaged', `${error.message}; stop and start the feed to use it again`);
+  }
 }
 
 export async function readFeedStatus(

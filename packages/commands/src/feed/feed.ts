@@ -1,6 +1,7 @@
 /** TORC.FEED: starts, stops and reads the change feed of the selected database (`docs/using/change-feed.md`). */
 import { decodeBase64Url, encodeBase64Url } from '@torc/base/base64url';
 import { decodeFeedCursor, encodeFeedCursor, type FeedCursor, pageOf } from '@torc/node/feed/feed-page';
+import { hasPrefix } from '@torc/node/feed/feed-records';
 import { rejectedOutcome } from '@torc/ring/outcome';
 import type { FeedEdit, FeedQuery } from '@torc/wire/peer/feed-messages';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
@@ -107,13 +108,15 @@ async function read(call: Call): Promise<ReplyRenderer> {
   const options = parseReadOptions(call);
   if (typeof options === 'string') return renderError(options);
   const isVisible = aclReadableKeyFilter(call);
-  const shares = await readShares(call, call.db, { after: cursor.places, ...options, maxBytes: PAGE_BYTES });
+  // Where a page ends must not reveal whether a hidden key has the prefix.
+  const prefix = isVisible === undefined ? options.prefix : PRESENT.prefix;
+  const shares = await readShares(call, db, { after: cursor.places, ...options, prefix, maxBytes: PAGE_BYTES });
   if ('outcome' in shares) return renderRejectedRequest(shares);
   const page = pageOf(db, cursor, shares, node.probe.planted('feed-ignores-head-ids'));
   if (typeof page === 'string') return renderError(ERRORS[page]);
   const changes = page.changes.flatMap(({ event, key }): ReplyValue[] => {
     if (event === 'all') return [[event, null]];
-    return isVisible?.(key, 0, key.length) === false ? [] : [[event, key]];
+    return hasPrefix(key, options.prefix) && isVisible?.(key, 0, key.length) !== false ? [[event, key]] : [];
   });
   return (reply) => reply.value([textOf(page.cursor), Number(page.isCurrent), changes]);
 }

@@ -8,12 +8,11 @@ import type { RingPositionRange } from '@torc/wire/peer/listing-messages';
 import type { FeedDeps } from './feed-deps.ts';
 import { FeedLogs } from './feed-logs.ts';
 import { FeedReader } from './feed-reader.ts';
-import type { LogHead, LogId } from './feed-records.ts';
+import { EMPTY_LOG, type LogId } from './feed-records.ts';
 import { type FeedStatus, feedStatusOf } from './feed-totals.ts';
 import { FeedTrimmer } from './feed-trimmer.ts';
 import { FeedWriter } from './feed-writer.ts';
 
-const EMPTY_LOG = { trimmed: 0, trimmedCheck: 0, last: 0, lastCheck: 0, sizeBytes: 0, oldestMs: 0 };
 const ALL_POSITIONS = [{ from: 0, to: 0xffffffff }];
 const LAST_GROUP = (1 << SLOT_GROUP_BITS) - 1;
 
@@ -56,9 +55,7 @@ export class ChangeFeeds {
     else if (!this.#logs.exist(db)) return;
     // One new id is enough to invalidate the cursors.
     const isOneLog = edit.action === 'renew' || ports.probe.planted('feed-heads-only-for-partitions');
-    const logs = Array.from({ length: isOneLog ? 1 : last - first + 1 }, (_, at) => ({ db, group: first + at }));
-    const heads = logs.map((log) => this.#logs.head(log));
-    for (const [at, log] of logs.entries()) this.#editHead(log, heads[at], edit);
+    for (let group = first; group <= (isOneLog ? first : last); group += 1) this.#editHead({ db, group }, edit);
     if (edit.action === 'renew') ports.probe.reached('feed: renewed');
     this.#trimmer.hasten();
   }
@@ -95,7 +92,8 @@ export class ChangeFeeds {
     return batch <= engine.durableBatch || engine.whenDurable(batch);
   }
 
-  #editHead(log: LogId, head: LogHead | undefined, { action, keepSeconds }: FeedEdit): void {
+  #editHead(log: LogId, { action, keepSeconds }: FeedEdit): void {
+    const head = this.writer.headToChange(log);
     const isRunning = head !== undefined && head.keepSeconds > 0;
     const id = isRunning && action !== 'renew' ? head.id : this.#deps.random.uint32();
     if (action === 'start' && head?.keepSeconds !== keepSeconds)

@@ -3,13 +3,12 @@
  * uncommitted records, so the caller must confirm it before it is used, also if it is an error.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
-import { equalBytes } from '@torc/base/bytes';
 import { SLOT_GROUP_COUNT, slotGroupOf } from '@torc/base/position';
 import type { FeedPlace, FeedQuery, FeedShare } from '@torc/wire/peer/feed-messages';
 import type { RingPositionRange } from '@torc/wire/peer/listing-messages';
 import type { FeedDeps } from './feed-deps.ts';
 import type { FeedLogs } from './feed-logs.ts';
-import { decodeChanges, type LogEntry, type LogHead, type LogId, writeChange } from './feed-records.ts';
+import { decodeChanges, hasPrefix, type LogEntry, type LogHead, type LogId, writeChange } from './feed-records.ts';
 import { addHead, NO_FEED_TOTALS } from './feed-totals.ts';
 
 /** A share ends after this many entries or bytes, whether or not their keys have the prefix. */
@@ -106,8 +105,7 @@ export class FeedReader {
   #take({ check, changes }: LogEntry): number {
     const { prefix } = this.#query;
     for (const { event, key } of decodeChanges(changes)) {
-      const matches = key.length >= prefix.length && equalBytes(key, 0, prefix.length, prefix, 0, prefix.length);
-      if (!matches && event !== 'all') continue;
+      if (!hasPrefix(key, prefix) && event !== 'all') continue;
       writeChange(this.#changes, event, key, 0, key.length);
       this.#keys += 1;
     }

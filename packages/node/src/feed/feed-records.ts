@@ -1,7 +1,7 @@
 /** The records of a change feed, and the encoding of its changes (`docs/internals/formats/change-feed.md`). */
 import { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
-import { copyBytes, readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
+import { copyBytes, equalBytes, writeU32BigEndian } from '@torc/base/bytes';
 import { POSITIONS_PER_SLOT_GROUP } from '@torc/storage/flush-marks/mark';
 import { EngineKey, feedBucketOf } from '@torc/storage/key';
 
@@ -41,6 +41,15 @@ export interface LogHead {
   readonly oldestMs: number;
 }
 
+export const EMPTY_LOG: Omit<LogHead, 'id' | 'keepSeconds'> = {
+  trimmed: 0,
+  trimmedCheck: 0,
+  last: 0,
+  lastCheck: 0,
+  sizeBytes: 0,
+  oldestMs: 0,
+};
+
 export interface LogEntry {
   /** Random. It tells the entry from one with the same number in another history. */
   readonly check: number;
@@ -64,9 +73,12 @@ export function logKeyOf({ db, group }: LogId, number?: number, into: EngineKey 
   return into;
 }
 
-export function numberOfEntryKey({ bytes, start }: EngineKey): number {
-  const at = start + HEAD_KEY_BYTES;
-  return readU32BigEndian(bytes, at) * 2 ** 32 + readU32BigEndian(bytes, at + 4);
+/** A shortened key, such as a separator of a table, counts as padded with zeros. */
+export function numberOfEntryKey({ bytes, start, end }: EngineKey): number {
+  let number = 0;
+  for (let at = start + HEAD_KEY_BYTES; at < start + ENTRY_KEY_BYTES; at += 1)
+    number = number * 256 + (at < end ? (bytes[at] as number) : 0);
+  return number;
 }
 
 export function writeHead(writer: ByteWriter, head: LogHead): void {
@@ -121,6 +133,10 @@ export function decodeChanges(changes: Uint8Array): FeedChange[] {
   for (const reader = new ByteReader('list of changes', changes); !reader.isDone; )
     decoded.push({ event: reader.choice(FEED_EVENTS, 'event'), key: reader.raw(reader.varint()) });
   return decoded;
+}
+
+export function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {
+  return key.length >= prefix.length && equalBytes(key, 0, prefix.length, prefix, 0, prefix.length);
 }
 
 function readerOf(bytes: Uint8Array, start: number, end: number): ByteReader {

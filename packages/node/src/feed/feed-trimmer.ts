@@ -13,7 +13,7 @@ import { SLOT_GROUP_COUNT } from '@torc/base/position';
 import { winningSiblingIsTombstone, winningSiblingValueOffset } from '@torc/base/record/encoded-record';
 import { runInBackground } from '@torc/storage/background-errors';
 import { POSITIONS_PER_SLOT_GROUP } from '@torc/storage/flush-marks/mark';
-import { encodeKey, keyRangeOfRingPositions } from '@torc/storage/key';
+import { compareKeys, encodeKey, EngineKey, keyRangeOfRingPositions } from '@torc/storage/key';
 import { RecordWalk } from '../store/record-walk.ts';
 import type { FeedDeps } from './feed-deps.ts';
 import type { FeedLogs } from './feed-logs.ts';
@@ -176,8 +176,12 @@ export class FeedTrimmer {
       return { entries, trimmed: head.last, trimmedCheck: head.lastCheck };
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
-      // Pass the damaged entries one by one, or the log would grow behind them.
-      return { entries, trimmed: Math.min(trimmed + 1, head.last), trimmedCheck: 0, oldestMs: head.oldestMs };
+      // Skip the damaged block, or the log would grow behind it.
+      const after = engine.parts.compactor.rangeOfDamage(error)?.to;
+      const isInLog = after !== undefined && range.to !== undefined && compareKeys(after, range.to) < 0;
+      const next = isInLog ? numberOfEntryKey(new EngineKey().pointAtEncoded(after, 0, after.length)) : Infinity;
+      trimmed = Math.min(Math.max(trimmed + 1, next - 1), head.last);
+      return { entries, trimmed, trimmedCheck: 0, oldestMs: head.oldestMs };
     } finally {
       snapshot.close();
     }

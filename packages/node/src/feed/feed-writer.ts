@@ -17,7 +17,7 @@ import { type EngineKey, FIRST_COLLECTION_PAGE_BUCKET } from '@torc/storage/key'
 import type { KeyWriteCause } from '../store/key-write-signal.ts';
 import type { FeedDeps } from './feed-deps.ts';
 import type { FeedLogs } from './feed-logs.ts';
-import { type FeedEvent, type LogHead, type LogId, writeChange } from './feed-records.ts';
+import { EMPTY_LOG, type FeedEvent, type LogHead, type LogId, writeChange } from './feed-records.ts';
 
 /** An entry ends with the name that takes it beyond this size. */
 const ENTRY_BYTES = 64 * 1024;
@@ -123,7 +123,9 @@ export class FeedWriter {
 
   #log(changes: UnloggedChanges): void {
     const { clock, random, recordStore } = this.#deps;
-    const head = this.#headOf(changes);
+    // A halted command's changes have been rolled back.
+    if (recordStore.running.isActive && recordStore.running.isHalted) return;
+    const head = this.headToChange(changes);
     if (head === undefined || head.keepSeconds === 0) return;
     const { current, earlier } = changes;
     if (earlier.reduce((sum, { length }) => sum + length, current.end) > recordStore.running.roomBytes) {
@@ -145,19 +147,18 @@ export class FeedWriter {
     this.#logs.putHead(changes, { id, keepSeconds, trimmed, trimmedCheck, last, lastCheck, sizeBytes, oldestMs });
   }
 
-  /** An unreadable head stops its log, so that readers get an error instead of a gap. */
-  #headOf(log: LogId): LogHead | undefined {
+  /** It may block on the disk. An unreadable head is replaced by a stopped one, so that readers get an error. */
+  headToChange(log: LogId): LogHead | undefined {
     try {
       return this.#logs.head(log);
     } catch (error) {
       if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
-      this.#deps.ports.probe.reached('feed: a damaged head stops its log');
-      // Stamps rise faster than entries are appended, so this exceeds every number that the log has used.
-      const last = this.#deps.stamps.last;
-      const unknown = { trimmed: 0, trimmedCheck: 0, lastCheck: 0, sizeBytes: 0, oldestMs: 0 };
-      this.#logs.putHead(log, { ...unknown, id: 0, keepSeconds: 0, last });
-      return undefined;
     }
+    this.#deps.ports.probe.reached('feed: a damaged head stops its log');
+    // Stamps rise faster than entries are appended, so this exceeds every number that the log has used.
+    const stopped = { ...EMPTY_LOG, id: 0, keepSeconds: 0, last: this.#deps.stamps.last };
+    this.#logs.putHead(log, stopped);
+    return stopped;
   }
 
   /** A planted bug. */

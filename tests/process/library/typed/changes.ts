@@ -59,7 +59,7 @@ export function describeChanges(newStore: () => Store | Promise<Store>): void {
     const flushed = await untilCurrent(view.changes({ cursor }));
     assert.deepEqual(flushed.changes.slice(-3), ['begin', ['later', 1], 'end']);
     await other.stopFeed();
-    await assert.rejects(view.changes({ cursor: flushed.cursor }).next(), { code: 'invalid', message: /^NOFEED / });
+    await assert.rejects(view.changes({ cursor: flushed.cursor }).next(), { code: 'no-feed' });
     await other.startFeed();
     const restarted = await untilCurrent(view.changes({ cursor: flushed.cursor }));
     assert.deepEqual(restarted.changes, ['begin', ['later', 1], 'end']);

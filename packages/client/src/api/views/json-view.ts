@@ -218,8 +218,9 @@ export class JsonView<T, Input = T> {
 
   /**
    * Yields the present values and then every change, from the database's change feed. Each change is an id and its
-   * current value, or `undefined` if it has none or an invalid one. It waits through failures, and lists the values
-   * again if the feed cannot name the changes. It ends with its loop, its signal or the store.
+   * current value, or `undefined` if it has none, or an invalid one that `onInvalid` has reported. It waits through
+   * failures, and lists the values again if the feed cannot name the changes. It ends with its loop, its signal or the
+   * store.
    */
   changes(options: ViewChangesOptions = {}): AsyncGenerator<ChangePage<ValueChange<T>>, void, undefined> {
     warnOfIgnoredOptions('changes', options, VIEW_CHANGES_OPTIONS);
