@@ -27,6 +27,8 @@ export const ERROR_CODES: readonly string[] = [
   'NOSCRIPT',
   'BUSY',
   'NOTBUSY',
+  'NOFEED',
+  'RESYNC',
 ];
 
 const WORK_STAGES = ['queued', 'receiving', 'forwarding', 'execution', 'transactions', 'output'] as const;
