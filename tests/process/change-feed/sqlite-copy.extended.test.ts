@@ -39,7 +39,9 @@ test('the copy equals the database', { timeout: 600_000 }, async (t) => {
   const writing = new AbortController();
   t.after(() => [reader.kill('SIGKILL'), redis.disconnect(), writing.abort()]);
   const written = write(redis, writing.signal);
-  const leader = async (): Promise<string> => JSON.parse((await ring.run('torc db --json')).text).databases[0].leader;
+  const leader = async (): Promise<string | undefined> =>
+    (JSON.parse((await ring.run('torc db --json')).text) as { databases: [{ leader: string | null }] }).databases[0]
+      .leader ?? undefined;
   // The example fails at once if its node is down when it starts.
   const untilCopied = async (): Promise<void> => {
     const id = `started-${reader.pid}`;
@@ -70,7 +72,10 @@ test('the copy equals the database', { timeout: 600_000 }, async (t) => {
 
   const count = await until('the copy equals the database', 60_000, async () => {
     const keys = (await redis.keys('product:*')).sort();
-    const stored = (await redis.mget(keys)).map((value, at) => [keys[at], JSON.parse(value ?? '{}').price]);
+    const stored = (await redis.mget(keys)).map((value, at) => [
+      keys[at],
+      (JSON.parse(value ?? '{}') as { price?: number }).price,
+    ]);
     const rows = copy.prepare("SELECT 'product:' || id, price FROM products ORDER BY id").all();
     return isDeepStrictEqual(rows.map(Object.values), stored) && keys.length;
   });

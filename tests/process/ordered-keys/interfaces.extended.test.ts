@@ -8,6 +8,7 @@ import { metricValueOf, scrape } from '@torc/testkit/processes/metrics';
 import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { connect } from 'torc/client';
+import { collect } from '../library/typed/conformance.ts';
 
 const namesOf = (count: number): string[] => Array.from({ length: count }, (_, n) => `k${String(n).padStart(6, '0')}`);
 
@@ -75,7 +76,7 @@ test('a listing waits for a slow index beyond the timeout of the store, and dela
   const progress: number[] = [];
   const listed = view.range({ limit: 2, onIndexProgress: (percent) => progress.push(percent) }).toArray();
   assert.equal(await view.get('000007'), 1);
-  const unordered = await Array.fromAsync(store.json('k00000').entries({ timeoutMs: 60_000 }));
+  const unordered = await collect(store.json('k00000').entries({ timeoutMs: 60_000 }));
   assert.equal(unordered.length, 10);
   assert.deepEqual(await listed, [
     ['000000', 1],

@@ -72,8 +72,9 @@ function linesOf({ beginsListing, changes, endsListing }: ChangePage<KeyChange>)
 
 /** A missing or empty file has no cursor. `trim` also removes a byte order mark. */
 async function readCursor(file: string): Promise<string | undefined> {
-  const text = await readFile(file, 'utf8').catch((error: NodeJS.ErrnoException) => {
-    if (error.code !== 'ENOENT') throw new InvalidArgumentError(`cannot read the cursor file: ${error.message}`);
+  const text = await readFile(file, 'utf8').catch((error: unknown) => {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (code !== 'ENOENT') throw new InvalidArgumentError(`cannot read the cursor file: ${message}`);
     return '';
   });
   const cursor = text.trim() || undefined;

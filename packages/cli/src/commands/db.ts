@@ -29,16 +29,9 @@ import { addExamples } from '../command-help.ts';
 
 const LAYOUTS = { shard: 'sharded', unshard: 'unsharded' } as const satisfies Record<string, ShardingLayout>;
 
-type Action =
-  | keyof typeof LAYOUTS
-  | 'list'
-  | 'cancel'
-  | 'clear-uses'
-  | 'cache'
-  | 'uncache'
-  | 'levels'
-  | 'feed'
-  | 'unfeed';
+const OTHER_ACTIONS = ['cancel', 'clear-uses', 'cache', 'uncache', 'levels', 'feed', 'unfeed'] as const;
+
+type Action = keyof typeof LAYOUTS | 'list' | (typeof OTHER_ACTIONS)[number];
 type DbFlags = NodeConnectionFlags & {
   readonly force: boolean;
   readonly wait: boolean;
@@ -58,21 +51,7 @@ export function dbCommand(): Command {
     .description(
       'List the databases, or change their layouts while they serve. A sharded database spreads its keys over all nodes. An unsharded database has one leader and must fit on one disk, but transactions and scripts can use any of its keys. "cache" gives a database its own size budget and eviction policy, in place of maxmemory, and "uncache" removes them. "levels" sets its default consistency levels. "feed" starts its change feed, and "unfeed" stops it.',
     )
-    .addArgument(
-      new Argument('[action]')
-        .choices([
-          'list',
-          ...Object.keys(LAYOUTS),
-          'cancel',
-          'clear-uses',
-          'cache',
-          'uncache',
-          'levels',
-          'feed',
-          'unfeed',
-        ])
-        .default('list'),
-    )
+    .addArgument(new Argument('[action]').choices(['list', ...Object.keys(LAYOUTS), ...OTHER_ACTIONS]).default('list'))
     .argument('[databases]', 'database numbers, such as 3, 1-15 or 1,4-6', parseDatabasesArgument)
     .option('--max <size>', 'for "cache": limit on the live data of each database on each node; 0 means none', (text) =>
       parseSize(text, 0, MAX_BUDGET_BYTES),

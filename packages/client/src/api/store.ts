@@ -345,10 +345,11 @@ export class Store {
     return changesOf(options, () => ({
       calls: this.#calls,
       prefix: bytesOf('prefix', options.prefix ?? ''),
-      fetch: async (all) => ({
-        fetched: all.map(({ event, key }) => ({ event, key: Buffer.from(key) })),
-        count: all.length,
-      }),
+      fetch: (all) =>
+        Promise.resolve({
+          fetched: all.map(({ event, key }) => ({ event, key: Buffer.from(key) })),
+          count: all.length,
+        }),
     }));
   }
 

@@ -26,7 +26,10 @@ export function describeChanges(newStore: () => Store | Promise<Store>): void {
     await store.command(['FLUSHDB']);
     await store.startFeed({ keepSeconds: 60 });
   });
-  afterEach(() => other.stopFeed().finally(() => Promise.all([store.close(), other.close()])));
+  afterEach(async () => {
+    await other.stopFeed();
+    await Promise.all([store.close(), other.close()]);
+  });
 
   it('a view yields its values and then its changes, and resumes from a cursor', async () => {
     const view = other.json<number>('v:');

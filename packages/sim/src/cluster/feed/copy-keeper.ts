@@ -61,7 +61,10 @@ export class CopyKeeper {
   #apply({ beginsListing, changes, cursor }: ChangePage<Entry>, crashes: boolean): boolean {
     const saved = cursor === undefined ? undefined : { cursor, age: this.#age };
     if (this.#run.world.probe.planted('feed-cursor-saved-early')) this.#saved = saved;
-    if (beginsListing) [this.#saved, this.#audited] = [undefined, void this.#copy.clear()];
+    if (beginsListing) {
+      this.#copy.clear();
+      [this.#saved, this.#audited] = [undefined, undefined];
+    }
     for (const [key, value] of crashes ? changes.slice(0, this.#random.below(changes.length + 1)) : changes) {
       if (value === undefined) this.#copy.delete(key);
       else this.#copy.set(key, value);

@@ -44,7 +44,7 @@ export class EntryChecker {
       const due = [...this.#acknowledged];
       const reply = await this.#client.read(this.#place.cursor, this.#place.age);
       if (reply === undefined) {
-        [this.#place, this.#acknowledged, this.#named] = [undefined, new Set(), new Map()];
+        [this.#place, this.#acknowledged, this.#named] = [undefined, new Set<string>(), new Map<string, number>()];
         return;
       }
       ({ isCurrent } = reply);

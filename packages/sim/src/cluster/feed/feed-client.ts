@@ -91,10 +91,16 @@ export class FeedClient {
   /** Resolves to `undefined` for `all`, `RESYNC` and `NOFEED`. */
   async read(cursor: string, age: CursorAge): Promise<FeedReply | undefined> {
     const [reply] = await this.send([['TORC.FEED', 'READ', cursor, 'COUNT', String(this.#random.pick([1, 10, 1000]))]]);
-    if (reply instanceof ErrorReply) return void this.#judge(reply, age);
+    if (reply instanceof ErrorReply) {
+      this.#judge(reply, age);
+      return undefined;
+    }
     const [next, isCurrent, pairs] = reply as [Uint8Array, number, [Uint8Array, Uint8Array | null][]];
     const changes = pairs.map(([event, key]) => ({ event: bytesToText(event), key: key?.slice() }));
-    if (changes.some(({ event }) => event === 'all')) return void this.#run.world.probe.reached('feed: all is read');
+    if (changes.some(({ event }) => event === 'all')) {
+      this.#run.world.probe.reached('feed: all is read');
+      return undefined;
+    }
     return { cursor: bytesToText(next), isCurrent: isCurrent === 1, changes: changes as KeyChange[] };
   }
 
