@@ -26,8 +26,8 @@ const servers = new Map<Setup, SimulatedTorc>();
 
 const COLLECTION_FAMILIES: ReadonlySet<string> = new Set(['geo', 'hash', 'list', 'set', 'sorted-set', 'stream']);
 
-/** These commands succeed only while a long script runs, which the server's tests cover. */
-const ONLY_ERRORS: ReadonlySet<string> = new Set(['script|kill', 'function|kill']);
+/** These commands need a long script that is running, or a random cursor from an earlier reply. Other tests do that. */
+const ONLY_ERRORS: ReadonlySet<string> = new Set(['script|kill', 'function|kill', 'torc.feed|read']);
 
 const COMMANDS = DATA_COMMANDS.flatMap((row) => row.subcommands ?? [row]);
 

@@ -69,6 +69,7 @@ export class ChangeFeeds {
   async editAll(db: number, edit: FeedEdit): Promise<void> {
     const { engine } = this.#deps;
     const { publishedRecords, refusedBatches } = engine;
+    this.#logs.pendingBatch = 0;
     this.edit({ db, first: 0, last: LAST_GROUP }, edit);
     const batch = engine.publishedRecords > publishedRecords ? engine.openBatch : this.#logs.pendingBatch;
     if (!(await this.#isDurable(batch, refusedBatches))) throw new Refusal('disk-full', engine.fullDiskMessage());

@@ -37,7 +37,7 @@ test('an unknown version, kind, flag or code, or an out-of-range field, is rejec
   assert.match(refusal(changed('list-keys', 32, 0xff)), /out of order/);
   assert.match(refusal(changed('beat', 8, 0x20)), /near byte 10: integer exceeds 2\^53 - 1/);
   assert.match(refusal(changed('refused', 14, 0)), /unknown refusal code 0/);
-  assert.match(refusal(changed('refused', 14, 16)), /unknown refusal code 16/);
+  assert.match(refusal(changed('refused', 14, 17)), /unknown refusal code 17/);
   assert.match(refusal(changed('refused', 15, 2)), /unknown flags 2/);
 });
 
