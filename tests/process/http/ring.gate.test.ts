@@ -287,7 +287,8 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
     const document = (await first.get('/openapi.json')).json as ApiDocument;
     assert.equal(document.openapi, '3.1.0');
     const operations = operationsOf(document);
-    assert.equal(operations.length, 11);
+    assert.equal(operations.length, 13);
+    await first.post('/', ['TORC.FEED', 'START']);
     for (const { method, path, parameters = [], requestBody, responses } of operations) {
       const examples = (place: Parameter['in']): [string, string][] =>
         parameters
@@ -298,7 +299,9 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
       const body = typeof example === 'string' ? example : JSON.stringify(example);
       await first.put('/v1/keys/greeting?db=1', 'hi');
       const url = `${filled}?${new URLSearchParams(examples('query')).toString()}`;
-      const { status, text } = await first.send(method, url, Object.fromEntries(examples('header')), body);
+      // The body of this stream never ends.
+      const verb = path === '/v1/changes' ? 'HEAD' : method;
+      const { status, text } = await first.send(verb, url, Object.fromEntries(examples('header')), body);
       assert.ok(
         status < 300 && status in responses && !text.includes('"error"'),
         `${method} ${url}: ${status} ${text}`,

@@ -30,7 +30,7 @@ const keys: CommandTableRow = {
   tips: ['request_policy:all_shards', 'nondeterministic_output_order'],
   since: '1.0.0',
   summary: 'Returns every key in the database that matches a pattern.',
-  complexity: 'O(N), or less for a prefix with a hash tag or a key index',
+  complexity: 'O(N)',
   syntax: 'pattern:pattern',
   scansRing: true,
   ...defineAsyncCommandHandlers(async (call) => {
