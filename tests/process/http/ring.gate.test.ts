@@ -288,7 +288,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
     assert.equal(document.openapi, '3.1.0');
     const operations = operationsOf(document);
     assert.equal(operations.length, 13);
-    await first.post('/', ['TORC.FEED', 'START']);
+    await first.post('/db/1', ['TORC.FEED', 'START']);
     for (const { method, path, parameters = [], requestBody, responses } of operations) {
       const examples = (place: Parameter['in']): [string, string][] =>
         parameters
