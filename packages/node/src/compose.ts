@@ -85,7 +85,6 @@ export async function composeNode(
   // first writes would be rejected.
   if (parts.engine.isMemoryFull && !parts.engine.isFull) await parts.engine.flush();
   await markUsageUnknownIfIncomplete(parts, entry?.topology);
-  if (role.isStandalone) await renewFeedsAfterLoss(parts, options);
   const { maxmemory: flags } = options;
   if (flags !== undefined && entry?.withholdsFlags === true) recordBudgetFlags(flags, parts.engine);
   else if (flags !== undefined) await parts.evictor.settings.applyFlags(flags, parts.engine);
@@ -240,16 +239,6 @@ export async function composeNodeParts(
   const background = { pacer, sweep, collector, flushCollector, evictor, feeds };
   const serving = { turnBudget, scheduler, workMemory, waiters, waits, broker, keyChanges, levels, uses };
   return { ...store, ...background, ...serving, ports, identity: { actor, boot }, limits, buckets, advice };
-}
-
-/** A reader may have fetched a value that is now lost, and no entry would name its key again. */
-async function renewFeedsAfterLoss({ buckets, engine, feeds }: NodeParts, options: NodeOptions): Promise<void> {
-  const { salvage, syncEveryMs } = options.engine;
-  const { lastStop } = engine.recovery;
-  if (!feeds.any || !(salvage || lastStop === 'checkpoint' || (lastStop === 'crash' && syncEveryMs > 0))) return;
-  const renewals = buckets.map(({ db }) => feeds.editAll(db, { action: 'renew', keepSeconds: 0 }));
-  engine.commitNow();
-  await Promise.all(renewals);
 }
 
 function connectFlushMarks(

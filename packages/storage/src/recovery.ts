@@ -28,6 +28,7 @@ import type { Memtable } from './memtable/memtable.ts';
 import type { EngineOptions } from './options.ts';
 import { DiskReserve } from './disk-reserve.ts';
 import { summaryName, summaryNumbers, tableName, tableNumbers } from './sstable/names.ts';
+import { recordStartIn } from './starts-after-loss.ts';
 import { LiveKeyCounts } from './live-key-counts.ts';
 import { openTables } from './version/open-tables.ts';
 import type { VersionSet } from './version/version-set.ts';
@@ -98,17 +99,21 @@ export function recoverEngine(
     counts.reset(contents.counts);
     return new LogRecovery(ports, policy, sink).run(floor, contents.cleanEnd, found.version);
   });
+  const cleanStop = found.numbers.at(-1) === CHECKPOINT_MANIFEST ? 'checkpoint' : 'clean';
+  const lastStop = contents.cleanEnd === undefined ? 'crash' : cleanStop;
+  const [state, { version }] = [new Map(contents.state), log.file];
+  for (const states of [state, sink.states])
+    recordStartIn(states, contents.state, { ...options, lastStop, formatVersion: version });
   // Write the new manifest only after the rest of recovery has succeeded. Once the new manifest exists, startup no
   // longer reads the old one. If recovery then failed, the next startup would not report any damage in the old
   // manifest.
   const manifest = retryWithReserve(ports, durableLogFloor, () =>
-    Manifest.begin(ports, { ...recovered, version: log.file.version }),
+    Manifest.begin(ports, { ...recovered, contents: { ...contents, state }, version }),
   );
   if (isUnflushed) countAll(sink.memtable, counts);
   removeStale(ports, contents.tables, floor, firstRetainedSegment(contents.state, floor));
-  const cleanStop = found.numbers.at(-1) === CHECKPOINT_MANIFEST ? 'checkpoint' : 'clean';
   const report: RecoveryReport = {
-    lastStop: contents.cleanEnd === undefined ? 'crash' : cleanStop,
+    lastStop,
     fresh: recovered.numbers.length === 0 && floor === 0 && log.batches === 0,
     tables: contents.tables.size,
     segments: log.segments,

@@ -1,6 +1,7 @@
 /** The change feed of a ring. The schedules that catch its planted bugs are in `@torc/sim/workloads/feed-scenarios`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { RESTORED_FILE } from '@torc/ring/membership/cluster-files';
 import { ClusterRun } from '@torc/sim/cluster/cluster-run';
 import { FORMAT_VERSION_WITH_FEEDS } from '@torc/storage/commit-log/frame';
@@ -112,6 +113,16 @@ test('a cursor from before a restore or an accepted loss is refused', async () =
   reader.cursor = await reader.ask('n1', 'TORC.FEED CURSOR');
   await reader.ask('n3', 'SET k v');
   assert.equal(await reader.read(), '1,write k');
+});
+
+test('a command whose names do not fit beside its changes is logged as `all`', async () => {
+  const reader = await Reader.start({ limits: { ...DEFAULT_NODE_OPTIONS.limits, changeBytes: 50_000 } });
+  const mset = (count: number) =>
+    `MSET ${Array.from({ length: count }, (_, n) => `${n}`.padEnd(1000, '.')).join(' v ')} v`;
+  assert.equal(await reader.ask('n3', mset(20)), 'OK');
+  assert.equal((await reader.read()).split(',').length, 1 + 20);
+  assert.equal(await reader.ask('n3', mset(40)), 'OK');
+  assert.equal(await reader.read(), '1,all ');
 });
 
 test('a user sees only readable keys, and cannot stop the feed', async () => {

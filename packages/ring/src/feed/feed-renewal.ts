@@ -9,9 +9,8 @@ import { allowsFeeds } from '@torc/cluster/format-upgrades';
 import { generationOf } from '@torc/cluster/topology/forks';
 import { hasUncheckedReplicas } from '@torc/cluster/topology/out-of-service';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { noteLostWritesForFeeds, storeLossCount } from '@torc/node/feed/loss-count';
+import { lossesBeforeRenewal, noteLostWritesForFeeds, noteRenewedFeeds } from '@torc/node/feed/loss-count';
 import { runInBackground } from '@torc/storage/background-errors';
-import { STATE_LOSSES_SINCE_FEED_RENEWAL } from '@torc/storage/state-variable-ids';
 import type { RejectedOutcome } from '../outcome.ts';
 import type { PageDeps } from '../scan/page-sources.ts';
 
@@ -45,7 +44,7 @@ export class FeedRenewal {
   }
 
   get #losses(): number {
-    return this.#deps.node.engine.state(STATE_LOSSES_SINCE_FEED_RENEWAL);
+    return lossesBeforeRenewal(this.#deps.node.engine);
   }
 
   async #renewAll(): Promise<void> {
@@ -58,9 +57,7 @@ export class FeedRenewal {
     this.#isRunning = true;
     await Promise.all(databases.filter((db) => this.isDue(db)).map(renew));
     this.#isRunning = false;
-    if (databases.some((db) => this.isDue(db))) return;
-    this.#covered.clear();
-    storeLossCount(node.engine, 0);
+    if (databases.every((db) => this.#covered.get(db) === losses)) noteRenewedFeeds(node.engine, losses);
   }
 }
 
