@@ -44,7 +44,8 @@ async function measureTorc(run: Run): Promise<void> {
   const start = (name: string, torcMain = run.torcMain): Promise<Cluster> => {
     mkdirSync(join(run.folder, name));
     const contender = run.store === 'standalone' ? standaloneTorc : torcRing;
-    return contender.start(join(run.folder, name), { ...contenderOptionsOf(run), torcMain });
+    const profileFolder = name === 'feed' ? run.profileFolder : undefined;
+    return contender.start(join(run.folder, name), { ...contenderOptionsOf(run), torcMain, profileFolder });
   };
   const [plain, fed] = [await start('plain'), await start('feed')];
   const clusters = [plain, fed, ...(run.baseline === undefined ? [] : [await start('baseline', run.baseline)])];
@@ -54,7 +55,7 @@ async function measureTorc(run: Run): Promise<void> {
   for (const pipeline of run.pipelines) await compareWrites(run, clusters, pipeline);
   await catchUp(run, client, cursor as Buffer);
   await reportDelays(run, fed, torcFollower(fed.ports.at(-1) as number));
-  await Promise.all(clusters.flatMap(({ servers }) => servers.map((server) => server.kill())));
+  await Promise.all(clusters.flatMap(({ servers }) => servers.map((server) => server.stop())));
 }
 
 /** The first round is a warm-up. */

@@ -4,6 +4,7 @@ import { redisPrograms } from '../contenders/redis-programs.ts';
 import {
   BASELINE_FLAG,
   outputFlags,
+  PROFILE_FLAG,
   pipelinesFlag,
   quickFlag,
   roundsFlag,
@@ -29,6 +30,7 @@ export const FEED_COMMAND = defineCommand({
     quick: quickFlag({ rounds: 1, seconds: 0.2 }),
     torcMain: TORC_FLAG,
     baseline: BASELINE_FLAG,
+    profileFolder: PROFILE_FLAG,
     ...outputFlags('feed'),
   },
   derive: () => ({ programs: redisPrograms({}) }),
