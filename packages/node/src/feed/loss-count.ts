@@ -1,4 +1,6 @@
-/** A node's durable counts of the events that may have lost committed writes, after which it renews all change feeds. */
+/**
+ * A node's durable counts of the events that may have lost committed writes, after which it renews all change feeds.
+ */
 import { Refusal } from '@torc/base/errors';
 import type { Engine } from '@torc/storage/engine';
 import {
