@@ -20,6 +20,7 @@ import { type TruncationPoint, LogRecovery, RecordPatchMismatchError } from './c
 import { StartupDamagePolicy, type SkippedDamagedRegion } from './commit-log/salvage.ts';
 import { EngineKey, KEY_PREFIX_BYTES } from './key.ts';
 import { readCheckpoint } from './legacy/checkpoint-reader.ts';
+import { recordLossAtStart } from './loss-numbers.ts';
 import { recoverManifest } from './manifest/manifest-recovery.ts';
 import { Manifest } from './manifest/manifest.ts';
 import { describeMissingManifest } from './manifest/missing-manifest.ts';
@@ -28,7 +29,6 @@ import type { Memtable } from './memtable/memtable.ts';
 import type { EngineOptions } from './options.ts';
 import { DiskReserve } from './disk-reserve.ts';
 import { summaryName, summaryNumbers, tableName, tableNumbers } from './sstable/names.ts';
-import { recordStartIn } from './starts-after-loss.ts';
 import { LiveKeyCounts } from './live-key-counts.ts';
 import { openTables } from './version/open-tables.ts';
 import type { VersionSet } from './version/version-set.ts';
@@ -102,8 +102,7 @@ export function recoverEngine(
   const cleanStop = found.numbers.at(-1) === CHECKPOINT_MANIFEST ? 'checkpoint' : 'clean';
   const lastStop = contents.cleanEnd === undefined ? 'crash' : cleanStop;
   const [state, { version }] = [new Map(contents.state), log.file];
-  for (const states of [state, sink.states])
-    recordStartIn(states, contents.state, { ...options, lastStop, formatVersion: version });
+  recordLossAtStart(state, sink.states, { ...options, lastStop, formatVersion: version });
   // Write the new manifest only after the rest of recovery has succeeded. Once the new manifest exists, startup no
   // longer reads the old one. If recovery then failed, the next startup would not report any damage in the old
   // manifest.

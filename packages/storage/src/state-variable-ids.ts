@@ -55,14 +55,14 @@ export const STATE_MAXMEMORY_FLAGS_GIVEN = 18;
  */
 export const STATE_DATA_LOSS_MS = 19;
 export const STATE_DATA_LOSS_PARTITIONS = 20;
-/** How often a member has learned that its ring has lost writes. */
-export const STATE_LOSSES_IN_RING = 21;
-/** This id and the next are stored only in the manifest (`starts-after-loss.ts`). */
-export const STATE_STARTS_AFTER_LOSS = 22;
+/** The number of the last loss of writes that a member has learned of in its ring (`loss-numbers.ts`). */
+export const STATE_LAST_LOSS_IN_RING = 21;
+/** The number of the last loss that a start has found. This id and the next are stored only in the manifest. */
+export const STATE_LAST_LOSS_AT_START = 22;
 /** Present if the node was last started with `--sync-every`. */
 export const STATE_SYNCS_PERIODICALLY = 23;
-/** The sum of the two counts of losses when the node last invalidated the cursors of all change feeds. */
-export const STATE_LOSSES_WITH_RENEWED_FEEDS = 24;
+/** The number of the last loss after which the node has invalidated the cursors of all change feeds. */
+export const STATE_LAST_LOSS_WITH_RENEWED_FEEDS = 24;
 /** The record of a member that was restored from a copy of its directory. All are 0 if there is none. */
 export const STATE_RESTORE_MS = 32;
 export const STATE_RESTORE_COPY_MS = 33;

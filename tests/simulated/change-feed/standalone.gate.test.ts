@@ -142,6 +142,29 @@ test('damaged heads fail a read, and a stop and a start replace them', async () 
   assert.equal(await reader.read(), '1 write later');
 });
 
+test('entries after a damaged block are kept for the retention, and then deleted', async () => {
+  const reader = await Reader.start(1000);
+  const { disk, node, scheduler } = reader.world;
+  for (let n = 0; n < 20; n += 1) await reader.ask(`SET k${n} v`);
+  await scheduler.settle(node.flush());
+  const table = disk.inspect().find(({ path }) => path.startsWith('table-')) ?? assert.fail();
+  // All heads are written again, so only the entries depend on the first table.
+  await reader.ask('TORC.FEED START KEEP 1001');
+  await scheduler.settle(node.flush());
+  for (let offset = 100; offset < table.sizeBytes / 4; offset += 500) disk.flipBit(table.path, offset, 0);
+  node.engine.parts.records.clear();
+  node.engine.parts.cache.resize(0);
+  await scheduler.runFor(500_000);
+  await reader.ask('SET early v');
+  reader.cursor = await reader.ask('TORC.FEED CURSOR');
+  await reader.ask('SET late v');
+  await scheduler.runFor(600_000);
+  assert.equal(await reader.read(), '1 write late');
+  await scheduler.runFor(600_000);
+  // The damaged entries cannot be deleted.
+  assert.deepEqual([reader.storedEntries, await reader.read()], [20, '1']);
+});
+
 test('a wrong cursor or option gets an error that names the cause', async () => {
   const [reader, foreign] = [await Reader.start(), await Reader.start(3600, { seed: 2 })];
   const read = `TORC.FEED READ ${reader.cursor}`;

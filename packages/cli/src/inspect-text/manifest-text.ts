@@ -30,9 +30,9 @@ import {
   STATE_RESTORING_BACKUP_MS,
   STATE_RESTORING_DATABASES,
   STATE_RESTORING_SINCE_MS,
-  STATE_LOSSES_IN_RING,
-  STATE_LOSSES_WITH_RENEWED_FEEDS,
-  STATE_STARTS_AFTER_LOSS,
+  STATE_LAST_LOSS_IN_RING,
+  STATE_LAST_LOSS_WITH_RENEWED_FEEDS,
+  STATE_LAST_LOSS_AT_START,
   STATE_SYNCS_PERIODICALLY,
 } from '@torc/storage/state-variable-ids';
 import { countWithNounText, renderTable, sizeCell, sizeText } from '../table.ts';
@@ -66,10 +66,10 @@ const STATE_TEXTS: ReadonlyMap<number, string> = new Map([
   [STATE_SHARDING_LAYOUT_SWITCH_PROGRESS, 'last switch of a layout'],
   [STATE_DATA_LOSS_MS, 'loss of only replicas (ms)'],
   [STATE_DATA_LOSS_PARTITIONS, 'partitions in that loss'],
-  [STATE_LOSSES_IN_RING, 'losses of writes in the ring'],
-  [STATE_STARTS_AFTER_LOSS, 'starts after a possible loss'],
+  [STATE_LAST_LOSS_IN_RING, 'last loss of writes in the ring'],
+  [STATE_LAST_LOSS_AT_START, 'last possible loss found at a start'],
   [STATE_SYNCS_PERIODICALLY, 'started with --sync-every'],
-  [STATE_LOSSES_WITH_RENEWED_FEEDS, 'losses at the last renewal of feeds'],
+  [STATE_LAST_LOSS_WITH_RENEWED_FEEDS, 'last loss with renewed feeds'],
 ]);
 
 export function manifestText(report: ManifestReport): string {

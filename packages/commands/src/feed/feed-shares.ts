@@ -1,5 +1,5 @@
 /** Asks the leaders of a database, or a standalone node, for their shares of its change feed. */
-import { DamageError } from '@torc/base/errors';
+import { DamageError, Refusal } from '@torc/base/errors';
 import { totalsOf } from '@torc/node/feed/feed-page';
 import { type FeedStatus, feedStatusOf } from '@torc/node/feed/feed-totals';
 import { type RejectedOutcome, rejectedOutcome } from '@torc/ring/outcome';
@@ -21,6 +21,8 @@ export async function readShares(
   try {
     return [await node.whileOpen(node.feeds.readAll(db, query))];
   } catch (error) {
+    // After a loss of writes, the first read renews the feeds.
+    if (error instanceof Refusal && error.code === 'disk-full') return rejectedOutcome('disk-full', error.message);
     if (!(error instanceof DamageError)) throw error;
     return rejectedOutcome('damaged', `${error.message}; stop and start the feed to use it again`);
   }

@@ -12,7 +12,7 @@ import { EMPTY_LOG, type LogId } from './feed-records.ts';
 import { type FeedStatus, feedStatusOf } from './feed-totals.ts';
 import { FeedTrimmer } from './feed-trimmer.ts';
 import { FeedWriter } from './feed-writer.ts';
-import { lossesBeforeRenewal, noteRenewedFeeds } from './loss-count.ts';
+import { unrenewedLoss, noteRenewedFeeds } from './lost-writes.ts';
 
 const ALL_POSITIONS = [{ from: 0, to: 0xffffffff }];
 const LAST_GROUP = (1 << SLOT_GROUP_BITS) - 1;
@@ -79,8 +79,8 @@ export class ChangeFeeds {
   /** For a standalone node. The result has only durable records. */
   async readAll(db: number, query: FeedQuery): Promise<FeedShare> {
     const { engine, ports } = this.#deps;
-    const losses = lossesBeforeRenewal(engine);
-    if (losses > 0 && this.#logs.exist(db)) await this.#renewAll(losses);
+    const loss = unrenewedLoss(engine);
+    if (loss > 0 && this.#logs.exist(db)) await this.#renewAll(loss);
     for (;;) {
       const { refusedBatches } = engine;
       const logs = new FeedLogs(engine);
@@ -91,10 +91,10 @@ export class ChangeFeeds {
   }
 
   /** A reader may have fetched a value that is now lost, and no entry would name its key again. */
-  async #renewAll(losses: number): Promise<void> {
+  async #renewAll(loss: number): Promise<void> {
     const { buckets, engine } = this.#deps;
     await Promise.all(buckets.map(({ db }) => this.editAll(db, { action: 'renew', keepSeconds: 0 })));
-    noteRenewedFeeds(engine, losses);
+    noteRenewedFeeds(engine, loss);
   }
 
   async #isDurable(batch: number, refusedBatches: number): Promise<boolean> {

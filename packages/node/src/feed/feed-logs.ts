@@ -3,6 +3,7 @@
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import { writeU32 } from '@torc/base/bytes';
+import { DamageError } from '@torc/base/errors';
 import { encodeRecord } from '@torc/base/record/codec';
 import { winningSiblingIsTombstone, winningSiblingValueOffset } from '@torc/base/record/encoded-record';
 import { ABSENT_RECORD } from '@torc/storage/absent-record';
@@ -26,6 +27,10 @@ import {
 /** These records are never merged, so all have the same version. */
 const EMPTY_RECORD = recordOf(1, false);
 const VALUE_LENGTH_OFFSET = 8;
+
+interface EntrySummary extends Omit<LogEntry, 'changes'> {
+  readonly sizeBytes: number;
+}
 
 export class FeedLogs {
   /** The newest log batch that had not been committed when one of its records was read. */
@@ -58,6 +63,19 @@ export class FeedLogs {
   /** `use` must not keep the entry's bytes. */
   loadEntry<T>(log: LogId, number: number, use: (entry: LogEntry) => T): Promise<T | undefined> {
     return this.#load(log, number, (bytes, start, end) => use(decodeEntry(bytes, start, end)));
+  }
+
+  /** Like `loadEntry`, but with the size of the record instead of the changes. */
+  async loadSummary(log: LogId, number: number): Promise<EntrySummary | 'damaged' | undefined> {
+    try {
+      return await this.#load(log, number, (bytes, start, end) => {
+        const { check, timeMs } = decodeEntry(bytes, start, end);
+        return { check, timeMs, sizeBytes: EMPTY_RECORD.length + end - start };
+      });
+    } catch (error) {
+      if (!(error instanceof DamageError)) throw error;
+      return 'damaged';
+    }
   }
 
   putHead(log: LogId, head: LogHead, isNew = false): void {

@@ -176,7 +176,10 @@ export class FeedTrimmer {
       return { entries, trimmed: head.last, trimmedCheck: head.lastCheck };
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
-      // Skip the damaged block, or the log would grow behind it.
+      if (trimmed > head.trimmed) return { entries, trimmed, trimmedCheck, oldestMs: head.oldestMs };
+      const step = await this.#listByNumber(log, head, isOld);
+      if (step !== undefined) return step;
+      // The numbers have a gap, which a damaged head has left. Skip the damaged block.
       const after = engine.parts.compactor.rangeOfDamage(error)?.to;
       const isInLog = after !== undefined && range.to !== undefined && compareKeys(after, range.to) < 0;
       const next = isInLog ? numberOfEntryKey(new EngineKey().pointAtEncoded(after, 0, after.length)) : Infinity;
@@ -185,6 +188,28 @@ export class FeedTrimmer {
     } finally {
       snapshot.close();
     }
+  }
+
+  /**
+   * Passes a damaged block, whose key range may also cover readable entries of newer tables. Resolves to `undefined` if
+   * none of the next entries exists.
+   */
+  async #listByNumber(log: LogId, head: LogHead, isOld: (timeMs: number) => boolean): Promise<Step | undefined> {
+    const entries: Step['entries'] = [];
+    let { trimmed, trimmedCheck, oldestMs } = head;
+    let [hasAny, bytes] = [false, 0];
+    for (const last = Math.min(head.last, trimmed + STEP.records); trimmed < last && bytes < STEP.bytes; trimmed += 1) {
+      const entry = await this.#logs.loadSummary(log, trimmed + 1);
+      hasAny ||= entry !== undefined;
+      if (typeof entry === 'object') {
+        oldestMs = entry.timeMs;
+        if (!isOld(oldestMs)) break;
+        entries.push({ number: trimmed + 1, sizeBytes: entry.sizeBytes });
+        bytes += entry.sizeBytes;
+      }
+      trimmedCheck = typeof entry === 'object' ? entry.check : trimmed + 1 === head.last ? head.lastCheck : 0;
+    }
+    return hasAny ? { entries, trimmed, trimmedCheck, oldestMs } : undefined;
   }
 
   #apply(log: LedLog, head: LogHead, { entries, trimmed, trimmedCheck, oldestMs }: Step): void {

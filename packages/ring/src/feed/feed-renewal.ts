@@ -9,7 +9,7 @@ import { allowsFeeds } from '@torc/cluster/format-upgrades';
 import { generationOf } from '@torc/cluster/topology/forks';
 import { hasUncheckedReplicas } from '@torc/cluster/topology/out-of-service';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { lossesBeforeRenewal, noteLostWritesForFeeds, noteRenewedFeeds } from '@torc/node/feed/loss-count';
+import { unrenewedLoss, noteLostWritesForFeeds, noteRenewedFeeds } from '@torc/node/feed/lost-writes';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { RejectedOutcome } from '../outcome.ts';
 import type { PageDeps } from '../scan/page-sources.ts';
@@ -21,7 +21,7 @@ type Renew = (db: number, deadlineMs: number) => Promise<RejectedOutcome | undef
 export class FeedRenewal {
   readonly #deps: PageDeps;
   readonly #renew: Renew;
-  /** By database, the count of losses that its last renewal covers. */
+  /** By database, the number of the loss that its last renewal covers. */
   readonly #covered = new Map<number, number>();
   #isRunning = false;
 
@@ -35,29 +35,29 @@ export class FeedRenewal {
       known = topology;
     });
     peers.handlers.onRound(() => {
-      if (this.#losses > 0 && !this.#isRunning) void runInBackground(clock, this.#renewAll());
+      if (this.#loss > 0 && !this.#isRunning) void runInBackground(clock, this.#renewAll());
     });
   }
 
   isDue(db: number): boolean {
-    return this.#losses > (this.#covered.get(db) ?? 0);
+    return this.#loss > (this.#covered.get(db) ?? 0);
   }
 
-  get #losses(): number {
-    return lossesBeforeRenewal(this.#deps.node.engine);
+  get #loss(): number {
+    return unrenewedLoss(this.#deps.node.engine);
   }
 
   async #renewAll(): Promise<void> {
     const { clock, node, ring } = this.#deps;
-    const losses = this.#losses;
+    const loss = this.#loss;
     const databases = allowsFeeds(ring.topology) || node.feeds.any ? node.buckets.map(({ db }) => db) : [];
     const renew = async (db: number): Promise<void> => {
-      if ((await this.#renew(db, clock.monotonicMs() + ATTEMPT_MS)) === undefined) this.#covered.set(db, losses);
+      if ((await this.#renew(db, clock.monotonicMs() + ATTEMPT_MS)) === undefined) this.#covered.set(db, loss);
     };
     this.#isRunning = true;
     await Promise.all(databases.filter((db) => this.isDue(db)).map(renew));
     this.#isRunning = false;
-    if (databases.every((db) => this.#covered.get(db) === losses)) noteRenewedFeeds(node.engine, losses);
+    if (databases.every((db) => this.#covered.get(db) === loss)) noteRenewedFeeds(node.engine, loss);
   }
 }
 

@@ -2,7 +2,7 @@
  * Remembers that a lost or outdated disk held the only replica of some partitions. They resume with the data that is
  * left, so nothing else would show the loss. The record stays until the operator accepts it with `torc recover`.
  */
-import { noteLostWritesForFeeds } from '@torc/node/feed/loss-count';
+import { noteLostWritesForFeeds } from '@torc/node/feed/lost-writes';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Engine } from '@torc/storage/engine';
 import { STATE_DATA_LOSS_MS, STATE_DATA_LOSS_PARTITIONS } from '@torc/storage/state-variable-ids';

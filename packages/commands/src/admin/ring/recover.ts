@@ -1,5 +1,5 @@
 /** TORC.RECOVER: the server side of `torc recover`. */
-import { noteLostWritesForFeeds } from '@torc/node/feed/loss-count';
+import { noteLostWritesForFeeds } from '@torc/node/feed/lost-writes';
 import { DiskError } from '@torc/base/errors';
 import { acceptDataLoss } from '@torc/ring/membership/data-loss';
 import { forgetRestore } from '@torc/ring/membership/restore-record';

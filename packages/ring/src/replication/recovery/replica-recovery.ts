@@ -1,5 +1,5 @@
 /** Protects this node's replicas when its disk is lost, damaged or full, and hands leadership over before it stops. */
-import { noteLostWritesForFeeds } from '@torc/node/feed/loss-count';
+import { noteLostWritesForFeeds } from '@torc/node/feed/lost-writes';
 import { Refusal } from '@torc/base/errors';
 import {
   DISK_FULL_FLAG,

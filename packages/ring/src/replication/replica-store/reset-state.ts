@@ -2,7 +2,7 @@
  * Resets the persisted replication state of a directory that was restored from a backup, before the replication
  * protocol reads it.
  */
-import { noteLostWritesForFeeds } from '@torc/node/feed/loss-count';
+import { noteLostWritesForFeeds } from '@torc/node/feed/lost-writes';
 import { DiskError } from '@torc/base/errors';
 import { compareReplicationStreamIds, tombstonePurgeHorizonOf } from '@torc/cluster/replication/persisted-state';
 import { partitionStateAfterBackupRestore } from '@torc/cluster/replication/restored-state';
