@@ -3,7 +3,7 @@
  * is replaced.
  */
 import assert from 'node:assert/strict';
-import { writeFileSync } from 'node:fs';
+import { mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
@@ -50,6 +50,8 @@ describe('the manual', { timeout: 900_000 }, () => {
     before(async () => {
       const httpPort = await freePortRange(3);
       ring = { port: await place.ring('--http-port', String(httpPort), '--partitions', '64'), httpPort };
+      // `npm start` would have created it.
+      mkdirSync(reader.substitute('./data', ring), { recursive: true });
     });
 
     for (const block of blocks.filter(({ page }) => !FIRST_PAGES.some((first) => first === page))) {

@@ -105,6 +105,10 @@ test('with --redirect moved, a Redis Cluster client follows a join, a leave and 
 test('a member that was removed as dead saves its hints when it returns, and revives no key', async () => {
   await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--partitions', '16'] });
   const [n1, n2, n3] = [ring.node('n1'), ring.node('n2'), ring.node('n3')];
+  for (const node of [n1, n2])
+    await until('the ring has voters', 60_000, async () =>
+      /"isAgreed": ?true/.test((await ring.run('torc topology history --json', 0, node)).text),
+    );
   await Promise.all([n1.kill(), n2.kill()]);
   await ring.run('torc put session hinted', 0, n3);
   await n3.kill();

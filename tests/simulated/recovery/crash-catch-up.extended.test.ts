@@ -3,7 +3,8 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runCrashCatchUpWorkload } from '@torc/sim/workloads/crash-catch-up';
 
-const SEEDS = [1, 2, 3, 5];
+/** Only odd seeds have short backlogs, and about a third of those send missed keys. */
+const SEEDS = [1, 2, 3, 5, 11, 13, 17];
 
 test('replicas converge after crashes under load, by log replay, resent keys and full comparison', async () => {
   const reached = new Set<string>();

@@ -13,6 +13,7 @@ import { decodeKeyRanges } from '@torc/ring/replication/replica-store/change-lis
 import {
   readBucketFromKeyPrefix,
   collectionPageBucketOf,
+  feedBucketOf,
   flushMarkBucketOf,
   transactionBucketOf,
 } from '@torc/storage/key';
@@ -91,7 +92,10 @@ test("a follower's catch-up stops copying a database once unsharding has moved i
     }
   };
   const bucketsOf = (dbs: number[]) =>
-    [dbs, ...[collectionPageBucketOf, transactionBucketOf, flushMarkBucketOf].map((of) => dbs.map(of))].flat();
+    [
+      dbs,
+      ...[collectionPageBucketOf, transactionBucketOf, flushMarkBucketOf, feedBucketOf].map((of) => dbs.map(of)),
+    ].flat();
   assert.deepEqual(await covered(), bucketsOf([0, DB]));
   await changeLayout(world, 'unsharded');
   assert.deepEqual(await covered(), bucketsOf([0]));

@@ -480,7 +480,11 @@ async function requireUpgradableFormat(
   const surveys = topology.formatNumber < MIN_FORMAT_FOR_REPLICA_MOVES ? await mover.queries.survey([]) : undefined;
   for (const { actor, id } of topology.members) {
     const isUp = actor === ring.actor || (peers.isConnected(actor) && !peers.isDown(actor));
-    if (!isUp && excused.includes(id)) continue;
+    if (!isUp && excused.includes(id)) {
+      if (usesTopologyVoting(topology)) continue;
+      const why = `${id} is unreachable, and a new ring chooses its voters only while every member is up: start it, on an empty directory if its disk is lost`;
+      throw new MemberChangeRefusal('unavailable', why);
+    }
     const isKnown =
       surveys === undefined && (gossip.statusOf(actor).facts?.formatNumber ?? 0) >= MIN_FORMAT_FOR_MEMBER_CHANGES;
     if (!isUp && !isKnown) {
