@@ -50,6 +50,6 @@ test('schemathesis finds no fault in the HTTP interface', { skip, timeout: 600_0
   const { code, text, err } = await place.sh(`'${program}' run ${url} ${options}`);
   context.diagnostic(text.slice(text.lastIndexOf('SUMMARY')));
   assert.equal(code, 0, text + err);
-  assert.match(text, /Tested: 11\b/);
+  assert.match(text, /Tested: 13\b/);
   assert.doesNotMatch(node.output, /http-failed/);
 });
