@@ -50,7 +50,10 @@ describe('selecting steps', () => {
   it('accepts the step names that the manual of 0.4 shows', () => {
     assert.deepEqual(names(selectByName(real, ['deep:kubernetes'])), ['nightly:kubernetes']);
     assert.ok(names(selectByName(real, ['long:cli/backup'])).includes('gate:process/backup/ring'));
-    assert.ok(names(selectByName(real, ['long:sim'])).includes('gate:simulated/recovery'));
+    assert.ok(names(selectByName(real, ['long:sim'])).includes('gate:simulated'));
+    const [part, ...others] = selectByName(real, ['gate:simulated/cache', 'gate:simulated/hints']);
+    const folders = new Set(part?.files?.map((file) => file.split('/')[2]));
+    assert.deepEqual([part?.name, [...folders], others], ['gate:simulated', ['cache', 'hints'], []]);
     assert.ok(names(selectByName(real, ['tests:pure'])).includes('quick:base'));
     assert.ok(selectByName(real, ['deep:cli']).every(({ tier }) => tier === 'nightly'));
   });

@@ -21,14 +21,22 @@ const FORMER_OWNERS: Readonly<Record<string, string>> = {
   'simulated-server': 'simulated',
 };
 
-/** Returns the named steps in the order of `all`. Throws if a name matches no step. */
+/**
+ * Returns the named steps in the order of `all`. `gate:simulated/cache` names one feature of the step `gate:simulated`.
+ * Throws if a name matches no step.
+ */
 export function selectByName(all: readonly Step[], names: readonly string[]): readonly Step[] {
-  const chosen = names.flatMap((name) => {
-    const matches = all.filter((step) => hasPrefix(step.name, name) || hadName(step, name));
-    if (matches.length === 0) throw new UsageError(`unknown step "${name}"; \`npm test -- --list\` lists them`);
-    return matches;
-  });
-  return all.filter((step) => chosen.includes(step));
+  const select = (wanted: readonly string[]): readonly Step[] => {
+    const matches = (step: Step): boolean => wanted.some((name) => hasPrefix(step.name, name) || hadName(step, name));
+    return all.flatMap((step) => {
+      if (matches(step)) return [step];
+      if (!step.name.endsWith(':simulated')) return [];
+      return withFiles([step], (file) => matches({ ...step, name: `${step.name}/${featureOf(file)}` }));
+    });
+  };
+  const unknown = names.find((name) => select([name]).length === 0);
+  if (unknown !== undefined) throw new UsageError(`unknown step "${unknown}"; \`npm test -- --list\` lists them`);
+  return select(names);
 }
 
 function hasPrefix(stepName: string, prefix: string): boolean {

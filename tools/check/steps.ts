@@ -152,7 +152,8 @@ export function traitsOf(file: string): StepTraits {
     throw new Error(`${file} must be in tests/simulated or tests/process`);
   }
   if (isVirtual) {
-    const group = folder === undefined ? feature : tier === 'quick' ? folder : `${folder}/${feature}`;
+    const isShort = tier === 'quick' || tier === 'gate';
+    const group = folder === undefined ? feature : isShort ? folder : `${folder}/${feature}`;
     const budget = budgetOf(tier, 'simulated');
     return { name: `${tier}:${group}`, about: 'tests on virtual time', kind: 'background', tier, budget, needs: [] };
   }

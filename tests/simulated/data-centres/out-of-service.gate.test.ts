@@ -390,29 +390,3 @@ test('after one of three data centres is fenced, each_quorum needs only the othe
   assert.equal((await cluster.write('a1', 'k', 'v', 'each_quorum')).outcome, 'applied');
   await assertAllKeysRead(cluster, 'b1', 'a');
 });
-
-test('leadership moves to the data centre that receives the writes, and follows when that changes', async () => {
-  const cluster = await startDcs('writers', { a: 2, b: 2 });
-  const leadsIn = (from: number): number =>
-    leaderCounts(cluster)
-      .slice(from, from + 2)
-      .reduce((sum, leads) => sum + leads);
-  assert.ok(leadsIn(0) > 0 && leadsIn(2) > 0);
-  for (const [ids, from] of [
-    [['b1', 'b2'], 2],
-    [['a1', 'a2'], 0],
-  ] as const) {
-    await underLoad(
-      cluster,
-      ids,
-      async () => {
-        await cluster.world.until(() => leadsIn(from) === 4, { withinMs: 15_000 });
-        for (let second = 0; second < 13; second += 1) {
-          await cluster.world.pass(1000);
-          assert.equal(leadsIn(2 - from), 0);
-        }
-      },
-      16,
-    );
-  }
-});

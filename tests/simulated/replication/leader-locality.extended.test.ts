@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { LeaderColocation } from '@torc/cluster/balancing/leader-colocation';
+import { nodesInDc } from '@torc/testkit/sim-ring';
 import { assertAllKeysRead, leaderCounts, startRing, underLoad } from '../recovery/ring.ts';
 
 test('leadership moves to the only node with clients, and spreads again when others get clients', async (t) => {
@@ -38,4 +39,32 @@ test('leadership moves to the only node with clients, and spreads again when oth
     withinMs: 12_000,
   });
   await assertAllKeysRead(cluster, 'a1', 'a');
+});
+
+test('leadership moves to the data centre that receives the writes, and follows when that changes', async () => {
+  const members = [...nodesInDc('a', 2), ...nodesInDc('b', 2)];
+  const replicaCountByDc = ['a', 'b'].map((dc) => ({ dc, replicaCount: 2 }));
+  const cluster = await startRing('writers', { members, replicaCount: 4, replicaCountByDc });
+  const leadsIn = (from: number): number =>
+    leaderCounts(cluster)
+      .slice(from, from + 2)
+      .reduce((sum, leads) => sum + leads);
+  assert.ok(leadsIn(0) > 0 && leadsIn(2) > 0);
+  for (const [ids, from] of [
+    [['b1', 'b2'], 2],
+    [['a1', 'a2'], 0],
+  ] as const) {
+    await underLoad(
+      cluster,
+      ids,
+      async () => {
+        await cluster.world.until(() => leadsIn(from) === 4, { withinMs: 15_000 });
+        for (let second = 0; second < 13; second += 1) {
+          await cluster.world.pass(1000);
+          assert.equal(leadsIn(2 - from), 0);
+        }
+      },
+      16,
+    );
+  }
 });

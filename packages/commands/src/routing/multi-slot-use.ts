@@ -2,7 +2,7 @@
  * Finds the commands, transactions and scripts in an unsharded database that would fail, be slower or lose their
  * atomicity if it were sharded, and adds them to the node's record (`@torc/node/usage/multi-slot-usage-record`). It
  * runs on the node that executes them, and asks `multi-slot-route.ts` how a sharded database would route them.
- * `tests/simulated/sharding/verdicts.gate.test.ts` compares the result with real execution, for every command.
+ * `tests/simulated/sharding/verdicts.extended.test.ts` compares the result with real execution, for every command.
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { latin1Bytes } from '@torc/base/bytes';
