@@ -21,7 +21,7 @@ test('the status and the page name a contended prefix and its remedies, while th
     return JSON.parse(replies.at(-1) as string) as NodeStatus;
   };
   const warningsOf = (status: NodeStatus): string =>
-    ringWarnings({ answers: new Map([['n', status]]) } as unknown as ClusterView).join();
+    ringWarnings({ ring: status.ring, answers: new Map([['n', status]]) } as unknown as ClusterView).join();
   const runSlowly = async (keyOf: (n: number) => string): Promise<void> => {
     for (let n = 0; n < 35; n += 1) {
       ring.hold('prepare', keys.y);
@@ -38,7 +38,7 @@ test('the status and the page name a contended prefix and its remedies, while th
   const [named, unnamed] = [warningsOf(status), warningsOf(await statusOf(...AS_RESTRICTED_USER))];
   assert.match(named, /a key of database 0 \(\\x1b\[2J<b>:\*\).*hash tag.*torc db unshard 0$/);
   assert.match(unnamed, /a key of database 0, and/);
-  const details = new Map([['n', { status }]]) as unknown as HealthReportDetailsByNode;
+  const details = new Map([['n', { status, unknownCommands: [] }]]) as unknown as HealthReportDetailsByNode;
   const onPage = [undefined, () => false].flatMap((filter) => {
     const rights = { allows: () => false, readable: () => filter } as unknown as CompiledAclRights;
     return clusterActivityVisibleToUser(rights, details, [0]).contention;
