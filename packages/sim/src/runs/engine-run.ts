@@ -234,18 +234,16 @@ export class StorageEngineRun {
   async #checkAll(engine: Engine, settle: RunUntilPromiseSettles, where: string): Promise<void> {
     let values = 0;
     let damaged = false;
-    const compactions = (): number | undefined => this.#probe.counts.get('compacted-into-the-bottom');
-    const before = compactions();
+    const counted = engine.valueCount(BUCKET);
     for (let number = 0; number < KEYS; number += 1) {
       const record = await this.#checkKey(engine, number, settle);
       if (record === 'damaged') damaged = true;
       else if (isValue(record)) values += 1;
     }
-    // Skip the check of the engine's value count if a compaction may have dropped expired values. The keys were read
-    // over several event-loop turns, so the count could have changed in between.
-    if (damaged || compactions() !== before) return;
-    const counted = engine.valueCount(BUCKET);
-    if (counted !== values)
+    if (damaged) return;
+    // The keys were read over several event-loop turns, in which a compaction may have dropped expired values.
+    if (engine.valueCount(BUCKET) < counted) await this.#checkAll(engine, settle, where);
+    else if (counted !== values)
       this.#violations.push(`${where} the value count is ${counted}, but reads return ${values} values`);
   }
 
