@@ -21,7 +21,7 @@ import { StartupDamagePolicy, type SkippedDamagedRegion } from './commit-log/sal
 import { EngineKey, KEY_PREFIX_BYTES } from './key.ts';
 import { readCheckpoint } from './legacy/checkpoint-reader.ts';
 import { recordLossAtStart } from './loss-numbers.ts';
-import { recoverManifest } from './manifest/manifest-recovery.ts';
+import { type RecoveredManifest, recoverManifest } from './manifest/manifest-recovery.ts';
 import { Manifest } from './manifest/manifest.ts';
 import { describeMissingManifest } from './manifest/missing-manifest.ts';
 import type { MemtableSet } from './memtable/memtable-set.ts';
@@ -99,8 +99,7 @@ export function recoverEngine(
     counts.reset(contents.counts);
     return new LogRecovery(ports, policy, sink).run(floor, contents.cleanEnd, found.version);
   });
-  const cleanStop = found.numbers.at(-1) === CHECKPOINT_MANIFEST ? 'checkpoint' : 'clean';
-  const lastStop = contents.cleanEnd === undefined ? 'crash' : cleanStop;
+  const lastStop = lastStopOf(recovered);
   const [state, { version }] = [new Map(contents.state), log.file];
   recordLossAtStart(state, sink.states, { ...options, lastStop, formatVersion: version });
   // Write the new manifest only after the rest of recovery has succeeded. Once the new manifest exists, startup no
@@ -128,6 +127,11 @@ export function recoverEngine(
   const isWhole = policy.gaps.length === 0 && (!isUnflushed || floor === 0);
   const logged = { memtable: sink.memtable, firstSegment: Math.max(floor, 1), isWhole };
   return { manifest, memtables, state: sink.states, counts, logged, file: log.file, nextBatch: log.nextBatch, report };
+}
+
+function lastStopOf({ contents, numbers }: RecoveredManifest): RecoveryReport['lastStop'] {
+  if (contents.cleanEnd === undefined) return 'crash';
+  return numbers.at(-1) === CHECKPOINT_MANIFEST ? 'checkpoint' : 'clean';
 }
 
 /**
