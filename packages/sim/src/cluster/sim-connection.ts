@@ -10,6 +10,7 @@ import { inspect } from 'node:util';
 import type { Timer } from '@torc/base/ports/clock';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
+import { causeOfError, ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
 import type { SimClock } from '../clock.ts';
 import type { IdleTimerCoalescer } from '../idle-timer-coalescer.ts';
@@ -38,6 +39,8 @@ export interface ConnectionOptions {
   readonly clock: SimClock;
   readonly slack: IdleTimerCoalescer | undefined;
   readonly probe: TestInstrumentationProbe;
+  /** Whether the node's CPU is slow. Only then can a simulated client's script take long enough to cause `BUSY`. */
+  readonly isCpuSlow?: (() => boolean) | undefined;
   reportViolation(what: string): void;
 }
 
@@ -116,12 +119,17 @@ export class SimConnection {
     this.#decoder.push(bytes);
     for (let reply = this.#decoder.next(); reply !== undefined; reply = this.#decoder.next()) {
       const step = this.#pending[0]?.step;
-      const answer = step && interpretReply(step, reply);
+      const answer = step && (interpretReply(step, reply) ?? this.#rejectionByLongScript(reply));
       if (answer === undefined) return this.#fail(`got the reply ${inspect(reply)}`);
       this.#pending.shift()?.resolve(answer);
     }
     this.#timer?.cancel();
     if (this.#pending.length > 0) this.#awaitReply();
+  }
+
+  #rejectionByLongScript(reply: Reply): RequestResult | undefined {
+    const isBusy = reply instanceof ErrorReply && causeOfError(reply).code === 'BUSY';
+    return isBusy && this.#options.isCpuSlow?.() ? { outcome: 'rejected', values: [], code: 'BUSY' } : undefined;
   }
 
   #awaitReply(waitedMs = 0): void {

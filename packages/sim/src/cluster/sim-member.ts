@@ -175,13 +175,14 @@ export class SimMember {
   }
 
   connect(): SimConnection {
-    const { probe, slack } = this.#options;
+    const { overrides, probe, slack } = this.#options;
     const reportViolation = (what: string): void => this.#options.reportViolation(`at ${this.id}, ${what}`);
     return new SimConnection({
       server: this.server,
       clock: this.#clock,
       slack,
       probe,
+      isCpuSlow: overrides.cpu?.isActive,
       reportViolation,
     });
   }

@@ -12,7 +12,7 @@ import { Scheduler } from '../../src/scheduler.ts';
 const SETUP = '+OK\r\n*1\r\n$4\r\nread\r\n';
 const SET: SimRequest = { kind: 'write', db: 0, key: 'k', value: 'v', level: 'strict', isPlain: true };
 
-async function exchange(request: SimRequest, replies: string, { dies = false } = {}) {
+async function exchange(request: SimRequest, replies: string, { dies = false, isSlow = false } = {}) {
   const clock = new SimClock(new Scheduler());
   const violations: string[] = [];
   const server: ConnectionOptions['server'] = {
@@ -23,7 +23,8 @@ async function exchange(request: SimRequest, replies: string, { dies = false } =
     },
   };
   const reportViolation = (what: string): void => void violations.push(what);
-  const connection = new SimConnection({ server, clock, slack: undefined, probe: NO_OP_PROBE, reportViolation });
+  const options = { server, clock, slack: undefined, probe: NO_OP_PROBE, isCpuSlow: () => isSlow, reportViolation };
+  const connection = new SimConnection(options);
   return { ...(await clock.scheduler.settle(connection.ask(request))), violations: violations.join() };
 }
 
@@ -42,6 +43,12 @@ test('a missing reply from a crashed node is not a violation', async () => {
 test('the simulated client records a write as unknown after -UNKNOWN, and as rejected after -TIMEOUT', async () => {
   assert.equal((await exchange(SET, '-UNKNOWN no answer came\r\n')).outcome, 'unknown');
   assert.equal((await exchange(SET, '-TIMEOUT it was not begun\r\n')).outcome, 'rejected');
+});
+
+test('-BUSY is a rejection on a slow CPU, and a violation otherwise', async () => {
+  const busy = '-BUSY a script holds these keys\r\n';
+  assert.equal((await exchange(SET, busy, { isSlow: true })).outcome, 'rejected');
+  assert.match((await exchange(SET, busy)).violations, /BUSY/);
 });
 
 test('the simulated client does not assume that a successful SET at QUORUM went through the leader', async () => {
