@@ -12,7 +12,8 @@ const skip = 'missing' in environment && environment.missing;
 
 /**
  * The statuses with which a request may be rejected. A request that fits the schema can fail a condition (412), or need
- * more replicas than there are (422). Only the node can tell whether a command or a context is valid (400).
+ * more replicas than there are (422). A schema cannot say whether a command, a context or a cursor is valid, or whether
+ * a range's bounds begin with its prefix (400).
  * Schemathesis also takes `If-Match: 0` for valid, although it violates the header's pattern (400).
  *
  * Methods and `Allow` are not checked for `/`, whose GET is the live page and not part of the API.
@@ -28,6 +29,10 @@ positive_data_acceptance.expected-statuses = ["2xx", 304, 404, 409, 412, 422]
 [[operations]]
 include-method = ["POST", "PUT", "DELETE"]
 checks.positive_data_acceptance.expected-statuses = ["2xx", 400, 403, 409, 412, 422]
+
+[[operations]]
+include-path = ["/v1/range", "/v1/changes"]
+checks.positive_data_acceptance.expected-statuses = ["2xx", 400, 409, 422]
 
 [[operations]]
 include-path = "/"
