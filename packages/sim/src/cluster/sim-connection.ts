@@ -9,6 +9,7 @@
 import { inspect } from 'node:util';
 import type { Timer } from '@torc/base/ports/clock';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
+import { SCRIPT_BUSY_ERROR } from '@torc/commands/locked-keys';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { causeOfError, ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { ReplyDecoder } from '@torc/wire/resp/reply-decoder';
@@ -128,7 +129,7 @@ export class SimConnection {
   }
 
   #rejectionByLongScript(reply: Reply): RequestResult | undefined {
-    const isBusy = reply instanceof ErrorReply && causeOfError(reply).code === 'BUSY';
+    const isBusy = reply instanceof ErrorReply && causeOfError(reply).text === SCRIPT_BUSY_ERROR;
     return isBusy && this.#options.isCpuSlow?.() ? { outcome: 'rejected', values: [], code: 'BUSY' } : undefined;
   }
 

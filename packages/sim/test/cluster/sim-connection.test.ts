@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { asciiBytes } from '@torc/base/bytes';
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
+import { SCRIPT_BUSY_ERROR } from '@torc/commands/locked-keys';
 import { SimClock } from '../../src/clock.ts';
 import type { SimRequest } from '../../src/cluster/requests.ts';
 import { SimConnection, type ConnectionOptions } from '../../src/cluster/sim-connection.ts';
@@ -46,7 +47,7 @@ test('the simulated client records a write as unknown after -UNKNOWN, and as rej
 });
 
 test('-BUSY is a rejection on a slow CPU, and a violation otherwise', async () => {
-  const busy = '-BUSY a script holds these keys\r\n';
+  const busy = `-${SCRIPT_BUSY_ERROR}\r\n`;
   assert.equal((await exchange(SET, busy, { isSlow: true })).outcome, 'rejected');
   assert.match((await exchange(SET, busy)).violations, /BUSY/);
 });
