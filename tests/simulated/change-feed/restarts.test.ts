@@ -1,4 +1,4 @@
-/** Which restarts of a standalone node invalidate the cursors of its feed. */
+/** The feed of a standalone node across restarts. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { composeNode } from '@torc/node/compose';
@@ -23,6 +23,10 @@ class Machine {
   #clock = new SimClock(this.scheduler, { wallStartMs: 1_800_000_000_000 });
   #disk = new SimDisk({ clock: this.#clock, random: this.#random.fork('disk') });
   #starts = 0;
+
+  get disk(): SimDisk {
+    return this.#disk;
+  }
 
   /** Kills the previous process, if it still runs. */
   start(engine: Partial<EngineOptions>): Promise<TorcNode> {
@@ -72,3 +76,19 @@ for (const [title, first, isClosed, next, isValid] of [
     assert.deepEqual(await machine.read(await machine.start({}), fresh), fresh);
   });
 }
+
+test('trimming ends although a head and the filter of its table are damaged', async () => {
+  const machine = new Machine();
+  const { scheduler } = machine;
+  let node = await machine.start({});
+  await scheduler.settle(node.feeds.editAll(0, { action: 'start', keepSeconds: 3600 }));
+  await scheduler.settle(node.flush());
+  await scheduler.settle(node.close());
+  const table = machine.disk.inspect().find(({ path }) => path.startsWith('table-')) ?? assert.fail();
+  // The filter has 1,280 bytes, and only the indexes and properties follow it.
+  for (const offset of [100, table.sizeBytes - 1200]) machine.disk.flipBit(table.path, offset, 0);
+  node = await machine.start({});
+  await scheduler.settle(node.feeds.editAll(0, { action: 'stop' }));
+  const limit = node.engine.publishedRecords + 1024;
+  assert.equal(await scheduler.runUntil(() => node.engine.publishedRecords > limit, 60_000), false);
+});

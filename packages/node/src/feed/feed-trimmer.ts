@@ -198,9 +198,11 @@ export class FeedTrimmer {
     const entries: Step['entries'] = [];
     let { trimmed, trimmedCheck, oldestMs } = head;
     let [hasAny, bytes] = [false, 0];
+    // A damaged filter also fails the lookups of absent entries, and a gap has too many numbers to try them all.
+    const hasGap = head.last - head.trimmed > head.sizeBytes;
     for (const last = Math.min(head.last, trimmed + STEP.records); trimmed < last && bytes < STEP.bytes; trimmed += 1) {
       const entry = await this.#logs.loadSummary(log, trimmed + 1);
-      hasAny ||= entry !== undefined;
+      hasAny ||= entry === 'damaged' ? !hasGap : entry !== undefined;
       if (typeof entry === 'object') {
         oldestMs = entry.timeMs;
         if (!isOld(oldestMs)) break;
