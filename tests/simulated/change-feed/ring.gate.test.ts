@@ -1,6 +1,8 @@
 /** The change feed of a ring. The schedules that catch its planted bugs are in `@torc/sim/workloads/feed-scenarios`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { withNextEpoch } from '@torc/cluster/topology/edits';
+import { classesInGeneration } from '@torc/cluster/topology/forks';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { RESTORED_FILE } from '@torc/ring/membership/cluster-files';
 import { ClusterRun } from '@torc/sim/cluster/cluster-run';
@@ -113,6 +115,23 @@ test('a cursor from before a restore or an accepted loss is refused', async () =
   reader.cursor = await reader.ask('n1', 'TORC.FEED CURSOR');
   await reader.ask('n3', 'SET k v');
   assert.equal(await reader.read(), '1,write k');
+});
+
+test('a cursor is refused after each fork, even if all members crash as soon as they have stored it', async () => {
+  const reader = await Reader.start({ unsharded: [], partitionsPerMember: 0 });
+  const { ring } = reader;
+  const { world } = ring;
+  for (const forked of [0, 1]) {
+    const classes = classesInGeneration(world.topology, (_, partition) => Number(partition === forked));
+    const next = withNextEpoch(world.topology, { classes });
+    const adoptions = world.members.map((one) => one.running.ring.adopt(next).then(() => one.crash('process')));
+    await world.settle(Promise.all(adoptions));
+    for (const { id } of world.members) await ring.startNode(id);
+    await world.pass(5000);
+    assert.equal(await reader.read(), '-RESYNC');
+    reader.cursor = await reader.ask('n1', 'TORC.FEED CURSOR');
+    assert.equal(await reader.read(), '1');
+  }
 });
 
 test('a command whose names do not fit beside its changes is logged as `all`', async () => {

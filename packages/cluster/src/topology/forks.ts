@@ -21,6 +21,17 @@ export function generationOf(placementNumber: number): number {
   return Math.floor(placementNumber / NUMBERS_PER_GENERATION);
 }
 
+/** Whether any partition is in a later generation than it was in `before`, or than its parent was. */
+export function hasNewGeneration(before: Topology, now: Topology): boolean {
+  return now.classes.some(({ name, placements }) => {
+    const old = before.classes.find((one) => one.name === name)?.placements;
+    return placements.some(({ number }, partition) => {
+      const parent = old?.[Math.floor((partition * old.length) / placements.length)];
+      return generationOf(number) > (parent === undefined ? highestGenerationOf(before) : generationOf(parent.number));
+    });
+  });
+}
+
 /** Moves each partition to the generation that `next` returns for it, unless it has reached that one. */
 export function classesInGeneration(
   { classes }: Topology,

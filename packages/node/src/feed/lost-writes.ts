@@ -13,6 +13,11 @@ export function noteLostWritesForFeeds(engine: Engine): void {
   store(engine, STATE_LAST_LOSS_IN_RING, nextLossNumber(engine.parts.state));
 }
 
+/** Syncs the note. Returns false if the disk is full. */
+export function noteLostWritesForFeedsNow(engine: Engine): boolean {
+  return engine.setState(STATE_LAST_LOSS_IN_RING, nextLossNumber(engine.parts.state));
+}
+
 /** Returns the number of the last loss if the feeds have not been renewed since, and otherwise 0. */
 export function unrenewedLoss(engine: Engine): number {
   const loss = Math.max(engine.state(STATE_LAST_LOSS_IN_RING), engine.state(STATE_LAST_LOSS_AT_START));

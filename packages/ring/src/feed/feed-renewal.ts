@@ -5,12 +5,19 @@
  * A member that learns of such a loss makes a durable note, and gives one head of each database a new id. Until then it
  * serves no page of that database.
  */
+import { DiskError } from '@torc/base/errors';
 import { allowsFeeds } from '@torc/cluster/format-upgrades';
-import { generationOf } from '@torc/cluster/topology/forks';
+import { hasNewGeneration } from '@torc/cluster/topology/forks';
 import { hasUncheckedReplicas } from '@torc/cluster/topology/out-of-service';
 import type { Topology } from '@torc/cluster/topology/topology';
-import { unrenewedLoss, noteLostWritesForFeeds, noteRenewedFeeds } from '@torc/node/feed/lost-writes';
+import {
+  unrenewedLoss,
+  noteLostWritesForFeeds,
+  noteLostWritesForFeedsNow,
+  noteRenewedFeeds,
+} from '@torc/node/feed/lost-writes';
 import { runInBackground } from '@torc/storage/background-errors';
+import type { Engine } from '@torc/storage/engine';
 import type { RejectedOutcome } from '../outcome.ts';
 import type { PageDeps } from '../scan/page-sources.ts';
 
@@ -30,6 +37,7 @@ export class FeedRenewal {
     this.#deps = deps;
     this.#renew = renew;
     let known = ring.topology;
+    // A renewal that ran while the topology was being stored came too early.
     ring.onChange((topology) => {
       if (allowsFeeds(topology) && admitsLoss(known, topology)) noteLostWritesForFeeds(node.engine);
       known = topology;
@@ -61,16 +69,19 @@ export class FeedRenewal {
   }
 }
 
+/**
+ * Call before `next` is stored, because a restarted member cannot compare it with its predecessor. Throws a `DiskError`
+ * if the note cannot be written.
+ */
+export function noteLossBeforeAdoption(engine: Engine, current: Topology, next: Topology): void {
+  if (admitsLoss(current, next) && !noteLostWritesForFeedsNow(engine))
+    throw new DiskError('full', '', 'cannot store a new topology because the disk is full');
+}
+
 /** Whether a fork has been found, or a fence has given up writes. */
 function admitsLoss(before: Topology, now: Topology): boolean {
   const hasNewFence = now.members.some(
     ({ actor }) => hasUncheckedReplicas(now, actor) && !hasUncheckedReplicas(before, actor),
   );
-  return hasNewFence || highestGenerationOf(now) > highestGenerationOf(before);
-}
-
-function highestGenerationOf({ classes }: Topology): number {
-  return classes
-    .flatMap(({ placements }) => placements)
-    .reduce((highest, { number }) => Math.max(highest, generationOf(number)), 0);
+  return hasNewFence || hasNewGeneration(before, now);
 }

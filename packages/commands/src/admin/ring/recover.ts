@@ -1,5 +1,5 @@
 /** TORC.RECOVER: the server side of `torc recover`. */
-import { noteLostWritesForFeeds } from '@torc/node/feed/lost-writes';
+import { noteLostWritesForFeedsNow } from '@torc/node/feed/lost-writes';
 import { DiskError } from '@torc/base/errors';
 import { acceptDataLoss } from '@torc/ring/membership/data-loss';
 import { forgetRestore } from '@torc/ring/membership/restore-record';
@@ -27,6 +27,8 @@ export const torcRecover: AdminCommandRow = {
     if (recovery === undefined) return call.reply.error(COMMAND_REQUIRES_RING_ERROR);
     if (args.count === 1) return reply.verbatim(JSON.stringify(recovery.reports()));
     if (args.count === 2 && call.isWord(1, 'accept-loss')) {
+      const { engine } = call.node;
+      if (!noteLostWritesForFeedsNow(engine)) return reply.error(`DISKFULL ${engine.fullDiskMessage()}`);
       try {
         host?.ring.lostWrites.accept();
         host?.ring.uncertainWrites.accept();
@@ -34,10 +36,9 @@ export const torcRecover: AdminCommandRow = {
         if (!(error instanceof DiskError)) throw error;
         return reply.error(`IOERR ${error.message}`);
       }
-      noteLostWritesForFeeds(call.node.engine);
-      return acceptDataLoss(call.node.engine) && forgetRestore(call.node.engine)
+      return acceptDataLoss(engine) && forgetRestore(engine)
         ? reply.ok()
-        : reply.error(`DISKFULL ${call.node.engine.fullDiskMessage()}`);
+        : reply.error(`DISKFULL ${engine.fullDiskMessage()}`);
     }
     const step = args.count === 4 ? parsePartitionRecoveryStep(call.text(1, MAX_CHARS)) : undefined;
     const list = step === undefined ? '' : call.text(3, MAX_CHARS);
