@@ -118,7 +118,7 @@ test('a full disk frees the entries, and a refused write is not named', async ()
   assert.equal(await reader.read(), '1 write later');
 });
 
-test('damaged heads fail a read, and a stop and a start replace them', async () => {
+async function readerWithDamagedHeads(): Promise<Reader> {
   const reader = await Reader.start();
   const { disk, node, scheduler } = reader.world;
   await reader.ask('SET k v');
@@ -130,6 +130,12 @@ test('damaged heads fail a read, and a stop and a start replace them', async () 
   for (const offset of [100, table.sizeBytes >>> 1]) disk.flipBit(table.path, offset, 0);
   node.engine.parts.records.clear();
   node.engine.parts.cache.resize(0);
+  return reader;
+}
+
+test('damaged heads fail a read, and a stop and a start replace them', async () => {
+  const reader = await readerWithDamagedHeads();
+  const { node, scheduler } = reader.world;
   assert.match(await reader.read(), /DAMAGED .* stop and start the feed/);
   assert.match(await reader.ask('TORC.DB LIST'), /"db":0/);
   assert.equal(await reader.ask('TORC.FEED STOP'), 'OK');
@@ -139,6 +145,14 @@ test('damaged heads fail a read, and a stop and a start replace them', async () 
   assert.equal(node.engine.publishedRecords, publishedRecords);
   reader.cursor = await reader.ask('TORC.FEED START', 'TORC.FEED CURSOR');
   await reader.ask('SET later v');
+  assert.equal(await reader.read(), '1 write later');
+});
+
+test('entries that follow the replacement of a damaged head at once are kept', async () => {
+  const reader = await readerWithDamagedHeads();
+  reader.cursor = await reader.ask('TORC.FEED STOP', 'TORC.FEED START', 'TORC.FEED CURSOR');
+  await reader.ask('SET later v');
+  await reader.world.scheduler.runFor(60_000);
   assert.equal(await reader.read(), '1 write later');
 });
 

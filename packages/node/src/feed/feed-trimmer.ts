@@ -183,7 +183,8 @@ export class FeedTrimmer {
       const after = engine.parts.compactor.rangeOfDamage(error)?.to;
       const isInLog = after !== undefined && range.to !== undefined && compareKeys(after, range.to) < 0;
       const next = isInLog ? numberOfEntryKey(new EngineKey().pointAtEncoded(after, 0, after.length)) : Infinity;
-      trimmed = Math.min(Math.max(trimmed + 1, next - 1), head.last);
+      const limit = Math.max(trimmed + STEP.records, lastUncountedNumber(head));
+      trimmed = Math.min(Math.max(trimmed + 1, next - 1), limit, head.last);
       return { entries, trimmed, trimmedCheck: 0, oldestMs: head.oldestMs };
     } finally {
       snapshot.close();
@@ -199,7 +200,7 @@ export class FeedTrimmer {
     let { trimmed, trimmedCheck, oldestMs } = head;
     let [hasAny, bytes] = [false, 0];
     // A damaged filter also fails the lookups of absent entries, and a gap has too many numbers to try them all.
-    const hasGap = head.last - head.trimmed > head.sizeBytes;
+    const hasGap = head.trimmed < lastUncountedNumber(head);
     for (const last = Math.min(head.last, trimmed + STEP.records); trimmed < last && bytes < STEP.bytes; trimmed += 1) {
       const entry = await this.#logs.loadSummary(log, trimmed + 1);
       hasAny ||= entry === 'damaged' ? !hasGap : entry !== undefined;
@@ -221,7 +222,8 @@ export class FeedTrimmer {
     this.#logs.removeEntries(log, entries, needsTombstones ? stamps.last : undefined);
     const isEmpty = trimmed === head.last;
     if (isEmpty && head.keepSeconds === 0) return this.#logs.removeHead(log);
-    const leftBytes = entries.reduce((left, { sizeBytes }) => Math.max(0, left - sizeBytes), head.sizeBytes);
+    const counted = entries.filter(({ number }) => number > lastUncountedNumber(head));
+    const leftBytes = counted.reduce((left, { sizeBytes }) => Math.max(0, left - sizeBytes), head.sizeBytes);
     const left = { sizeBytes: isEmpty ? 0 : leftBytes, oldestMs: oldestMs ?? Math.floor(clock.wallMs()) };
     this.#logs.putHead(log, { ...head, trimmed, trimmedCheck, ...left });
   }
@@ -246,4 +248,12 @@ export class FeedTrimmer {
     }
     this.#sliceBeganMs = ports.clock.monotonicMs();
   }
+}
+
+/**
+ * The replacement of a damaged head leaves a gap in the numbers, and counts only the sizes of later entries. Each has
+ * at least one byte, so all of them come after this number.
+ */
+function lastUncountedNumber({ last, sizeBytes }: LogHead): number {
+  return last - sizeBytes;
 }
