@@ -98,3 +98,18 @@ test('reconnects, restarts and an outdated disk are not mistaken for a duplicate
   await cluster.world.pass(5000);
   await cluster.world.until(() => isCaughtUp(cluster));
 });
+
+test('a member keeps running if a peer is restored to a time before the member lost its disk', async () => {
+  const cluster = await startRing('old peer');
+  const { world } = cluster;
+  const old = cluster.sim('a1').copyDisk();
+  cluster.sim('a2').loseDisk();
+  await world.settle(cluster.sim('a2').start());
+  await world.pass(5000);
+  await world.until(() => isCaughtUp(cluster));
+  cluster.sim('a1').restoreDisk(old);
+  await world.settle(cluster.sim('a1').start());
+  await world.pass(5000);
+  assert.notEqual(cluster.sim('a2').member, undefined);
+  await world.until(() => isCaughtUp(cluster));
+});

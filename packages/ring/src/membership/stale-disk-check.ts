@@ -99,6 +99,8 @@ export class StaleDiskCheck {
   readonly #greeted = new Set<number>();
   /** Peers that have accepted this node's current boot at any time. */
   readonly #acceptedBy = new Set<number>();
+  /** By peer, the boot that this one replaced when the peer first accepted it. */
+  readonly #replacedBoots = new Map<number, NodeBootCountAndBootId>();
   /** The number of connections made to each peer so far. */
   readonly #connectionCounts = new Map<number, number>();
   readonly #greeting = new Set<number>();
@@ -185,6 +187,7 @@ export class StaleDiskCheck {
       this.#epoch = Math.max(this.#epoch, reply.epoch);
       const { knows } = reply;
       if (knows === undefined) {
+        if (after !== undefined && !this.#acceptedBy.has(actor)) this.#replacedBoots.set(actor, after);
         this.#acceptedBy.add(actor);
         const isConfirmed = recoveryStatus.confirmsNewDisk(this.#acceptedBy);
         const isFirst =
@@ -196,7 +199,7 @@ export class StaleDiskCheck {
         if (this.#connectionCounts.get(actor) === reached) this.#greeted.add(actor);
         return this.#deps.falseRing.onAccepted(actor);
       }
-      if (this.#isForeign(knows) && this.#acceptedBy.has(actor)) return this.#stopSuperseded(actor);
+      if (this.#isSupersededAt(actor, knows)) return this.#stopSuperseded(actor);
       if (!ownBoots.knows(knows) && recoveryStatus.isCleared) {
         // The peer reports another boot of this node that is missing from this disk, which shows that the disk lost
         // data. This process has already discarded its replicas because of a data loss, so it does not do that again.
@@ -243,6 +246,17 @@ export class StaleDiskCheck {
     const { forks, recoveryStatus, ring } = this.#deps;
     if (recoveryStatus.state === 'sound' && this.#acceptedBy.size > 0) forks.report([ring.actor]);
     recoveryStatus.suspect(why);
+  }
+
+  /**
+   * A peer that reports the replaced boot again runs on an old copy of its disk. That is assumed only once, so that two
+   * processes cannot keep replacing each other.
+   */
+  #isSupersededAt(peer: number, knows: NodeBootCountAndBootId): boolean {
+    if (!this.#isForeign(knows) || !this.#acceptedBy.has(peer)) return false;
+    const replaced = this.#replacedBoots.get(peer);
+    this.#replacedBoots.delete(peer);
+    return replaced === undefined || !isSameBoot(replaced, knows);
   }
 
   #isForeign(start: NodeBootCountAndBootId): boolean {
