@@ -369,7 +369,9 @@ export class Compactor {
   /** Returns the disk space that a compaction step must leave free for flushes and the commit log. */
   #keepFreeBytes(): number {
     const { memtables, options } = this.#context;
-    return memtables.usedBytes + (this.#isDiskFull ? 2 * options.aheadBytes : options.segmentBytes);
+    // A flush ends the segment, and is due after `logBytes`.
+    const segmentBytes = Math.min(options.segmentBytes, options.logBytes);
+    return memtables.usedBytes + (this.#isDiskFull ? 2 * options.aheadBytes : segmentBytes);
   }
 
   /** Estimates the fraction of the values in tables that no newer table deletes or replaces. */

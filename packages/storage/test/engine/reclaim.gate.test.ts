@@ -32,8 +32,8 @@ class Store {
   keepsTombstones = false;
   #stamp = 0;
 
-  async open(): Promise<this> {
-    this.engine = await this.world.open(SIZES);
+  async open(sizes = {}): Promise<this> {
+    this.engine = await this.world.open({ ...SIZES, ...sizes });
     this.engine.setPurgeRule(() => ({ horizon: this.keepsTombstones ? 0 : this.#stamp, wallMs: 0 }));
     return this;
   }
@@ -213,4 +213,13 @@ test('log data replayed at startup counts towards the log size limit, so restart
     assert.ok(logs.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) < 200 * KIB, `start ${start}`);
     world.restart('dropped');
   }
+});
+
+test('a compaction leaves no more space for the log than the log can use before a flush', async () => {
+  const store = await new Store().open({ logBytes: 64 * KIB });
+  await store.write('large', 10, LARGE);
+  await store.wait(MINUTE_MS);
+  const { disk } = store.world;
+  disk.capacityBytes = disk.usedBytes() + SIZES.segmentBytes - KIB;
+  assert.equal((await store.compact()).state, 'done');
 });
