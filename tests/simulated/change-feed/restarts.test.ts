@@ -88,7 +88,7 @@ test('trimming ends although a head and the filter of its table are damaged', as
   // The filter has 1,280 bytes, and only the indexes and properties follow it.
   for (const offset of [100, table.sizeBytes - 1200]) machine.disk.flipBit(table.path, offset, 0);
   node = await machine.start({});
-  await scheduler.settle(node.feeds.editAll(0, { action: 'stop' }));
+  await scheduler.settle(node.feeds.editAll(0, { action: 'stop', keepSeconds: 0 }));
   const limit = node.engine.publishedRecords + 1024;
   assert.equal(await scheduler.runUntil(() => node.engine.publishedRecords > limit, 60_000), false);
 });
