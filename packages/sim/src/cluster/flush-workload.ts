@@ -180,7 +180,8 @@ export class FlushWorkload {
 
   async #send(commands: CommandBatch['commands'], options: Partial<CommandBatch> = {}): Promise<Sent> {
     const { members, scheduler } = this.#world;
-    const connection = this.#random.pick(members.filter(({ server }) => server !== undefined)).connect();
+    const running = members.filter(({ server }) => server !== undefined);
+    const connection = this.#random.pick(running.length > 0 ? running : members).connect();
     const form = commands.length === 1 ? 'alone' : 'multi';
     const clocks = (): number[] => this.#world.members.map(({ clock }) => clock.wallMs());
     const [sentMs, slowestMs] = [scheduler.nowMs(), Math.min(...clocks())];
