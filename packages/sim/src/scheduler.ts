@@ -70,15 +70,15 @@ export class Scheduler {
   }
 
   /** Runs until `work` settles, and returns its result. Throws `SimulationStuckError` if events or turns run out. */
-  async settle<T>(work: Promise<T>): Promise<T> {
+  async settle<T>(work: Promise<T>, maxTurns: number = MAX_TURNS): Promise<T> {
     let settled = false;
     const mark = (): void => {
       settled = true;
     };
     work.then(mark, mark);
-    const hasEvents = await this.#run(() => settled, Number.POSITIVE_INFINITY, MAX_TURNS);
+    const hasEvents = await this.#run(() => settled, Number.POSITIVE_INFINITY, maxTurns);
     if (settled) return work;
-    const reason = hasEvents ? `${MAX_TURNS} turns have passed` : 'no events are left';
+    const reason = hasEvents ? `${maxTurns} turns have passed` : 'no events are left';
     throw new SimulationStuckError(`the promise is still pending at ${this.#nowMs} ms, but ${reason}`);
   }
 
@@ -144,7 +144,7 @@ export class Scheduler {
   }
 }
 
-const MAX_TURNS = 10_000_000;
+export const MAX_TURNS = 10_000_000;
 
 /**
  * After this many calls to `drainMicrotasks`, the scheduler yields to the real event loop, so that signals and messages

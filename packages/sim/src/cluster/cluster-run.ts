@@ -21,6 +21,7 @@ import { FinalFaults } from './episodes/final-faults.ts';
 import { SettingChanges } from './episodes/setting-changes.ts';
 import { EvictionWorkload } from './eviction/eviction-workload.ts';
 import type { FaultKind } from './fault-plan.ts';
+import { MAX_TURNS } from '../scheduler.ts';
 import { FeedWorkload } from './feed/workload.ts';
 import { FLUSH_WORLD_OPTIONS, FlushWorkload } from './flush-workload.ts';
 import { FaultInjector, type FaultInjectorHost } from './fault-injector.ts';
@@ -251,7 +252,7 @@ export class ClusterRun {
     }
     if (this.#watches !== undefined) running.push(this.#watches.run(plan.workload));
     if (this.#ranges !== undefined) running.push(this.#ranges.run(plan.workload));
-    await world.settle(Promise.all(running));
+    await world.settle(Promise.all(running), MAX_TURNS * plannedHoursOf(plan));
     await world.settle(layouts.end());
   }
 
@@ -374,4 +375,10 @@ export class ClusterRun {
     if (judged.verdict === 'undecided') return ['the search for a linearization is undecided'];
     return judged.verdict === 'illegal' ? [`not linearizable\n${judged.explanation.text}`] : [];
   }
+}
+
+/** Rounds up, to at least 1. */
+function plannedHoursOf({ workload: { clients, pace } }: ClusterPlan): number {
+  const bursts = pace.burst === 0 ? 0 : (clients[0]?.operations ?? 0) / pace.burst;
+  return Math.max(1, Math.ceil((bursts * pace.everyMs) / 3_600_000));
 }

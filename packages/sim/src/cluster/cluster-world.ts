@@ -161,10 +161,10 @@ export class ClusterWorld {
    * Advances time until `work` settles. A `SimulatedCrash` thrown from a scheduled event only ends its own node, so it
    * is ignored.
    */
-  async settle<T>(work: Promise<T>): Promise<T> {
+  async settle<T>(work: Promise<T>, maxTurns?: number): Promise<T> {
     for (;;) {
       try {
-        return await this.scheduler.settle(work);
+        return await this.scheduler.settle(work, maxTurns);
       } catch (error) {
         if (!(error instanceof SimulatedCrash)) throw error;
       }
