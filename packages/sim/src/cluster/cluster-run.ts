@@ -9,6 +9,7 @@ import type { Level } from '@torc/base/consistency-level';
 import { groupBy } from '@torc/base/group-by';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { DEFAULT_HINT_POLICY } from '@torc/ring/hints/hint-policy';
+import { burstCountOf } from './bursts.ts';
 import { CollectionWorkload } from './collections/collection-workload.ts';
 import { RELIABLE_NETWORK, UNRELIABLE_NETWORK } from '../network/settings.ts';
 import { SimCoverageAndFaultProbe } from '../probe.ts';
@@ -378,7 +379,6 @@ export class ClusterRun {
 }
 
 /** Rounds up, to at least 1. */
-function plannedHoursOf({ workload: { clients, pace } }: ClusterPlan): number {
-  const bursts = pace.burst === 0 ? 0 : (clients[0]?.operations ?? 0) / pace.burst;
-  return Math.max(1, Math.ceil((bursts * pace.everyMs) / 3_600_000));
+function plannedHoursOf({ workload }: ClusterPlan): number {
+  return Math.max(1, Math.ceil((burstCountOf(workload) * workload.pace.everyMs) / 3_600_000));
 }

@@ -3,6 +3,7 @@
  * write hints, each to a key of its own. Those from before the first jump of a clock are checked.
  */
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
+import { createBurstPacer } from './bursts.ts';
 import { checkFlushedHint, checkFlushHistory, type FlushHistory, type StampedCall } from '../checkers/flush-history.ts';
 import type { SimRandom } from '../random.ts';
 import { FLUSHED_DB } from './buckets.ts';
@@ -96,21 +97,17 @@ export class FlushWorkload {
     return undefined;
   }
 
-  /** Keeps to the bursts of the other clients. */
   async #runClient(client: number): Promise<void> {
     const [world, random, { count, isUnsharded, operations }] = [
       this.#world,
       this.#random.fork(`${client}`),
       this.#plan,
     ];
-    const { clients, pace } = this.#cluster.workload;
-    const bursts = pace.burst === 0 ? 0 : Math.ceil((clients[0]?.operations ?? 0) / pace.burst);
     const ownKeys = KEYS.filter((_, at) => at % CLIENTS === client);
     const staysUnsharded = isUnsharded && this.#cluster.layoutEveryMs === undefined;
-    const beganMs = world.scheduler.nowMs();
+    const untilDue = createBurstPacer(world, this.#cluster.workload, random, operations);
     for (let done = 0; done < operations; done += 1) {
-      const burstMs = beganMs + Math.floor((done * bursts) / operations) * pace.everyMs;
-      await world.sleep(Math.max(0, burstMs - world.scheduler.nowMs()) + random.fraction() * 2 * pace.pauseMs);
+      await untilDue(done);
       if (world.members.every(({ server }) => server === undefined)) await world.sleep(100);
       else if (random.chance(count / (CLIENTS * operations))) await this.#flush();
       else if (random.chance(0.1)) await this.#writeHint(`${random.pick(HINTED_PREFIXES)}.${client}.${done}`);

@@ -3,6 +3,7 @@
  * direction, and takes each page from a random node. The clients also corrupt name files, and ask for `DBSIZE`.
  */
 import { nameFilesIn } from '@torc/storage/sstable/names';
+import { createBurstPacer } from './bursts.ts';
 import type { SimRandom } from '../random.ts';
 import { bulkStringsOf, isArrayReply, type RespCommand } from './requests.ts';
 import { bytesToText, LWW_DB } from './buckets.ts';
@@ -60,15 +61,12 @@ export class RangeWorkload {
     return this.#violations.map((what) => `ordered keys: ${what}`);
   }
 
-  /** Keeps to the bursts of the other clients. */
-  async #runClient(client: string, { clients, pace, ranges }: WorkloadPlan): Promise<void> {
+  async #runClient(client: string, workload: WorkloadPlan): Promise<void> {
     const [world, random] = [this.#world, this.#random.fork(client)];
-    const operations = ranges?.operations ?? 0;
-    const bursts = pace.burst === 0 ? 0 : Math.ceil((clients[0]?.operations ?? 0) / pace.burst);
-    const beganMs = world.scheduler.nowMs();
+    const operations = workload.ranges?.operations ?? 0;
+    const untilDue = createBurstPacer(world, workload, random, operations);
     for (let done = 0; done < operations; done += 1) {
-      const burstMs = beganMs + Math.floor((done * bursts) / operations) * pace.everyMs;
-      await world.sleep(Math.max(0, burstMs - world.scheduler.nowMs()) + random.fraction() * 2 * pace.pauseMs);
+      await untilDue(done);
       const at = random.pick(world.members);
       if (at.member === undefined) continue;
       const dice = random.below(100);

@@ -3,6 +3,7 @@
  * as a part of it, so the checker of appends finds no serial order if one of them was stale.
  */
 import { type Level, levelText } from '@torc/base/consistency-level';
+import { createBurstPacer } from './bursts.ts';
 import { appendMarkOf, checkListAppends, type ListAppendCall, marksOf } from '../checkers/list-append.ts';
 import type { SimRandom } from '../random.ts';
 import { LWW_DB } from './buckets.ts';
@@ -97,16 +98,15 @@ export class WatchWorkload {
     return violation === undefined ? [] : [`appends under WATCH: ${violation}`];
   }
 
-  /** Keeps to the bursts of the other clients. A pair of keys crosses slots if their commands do. */
-  async #runClient(random: SimRandom, { clients, pace, transactions, watches }: WorkloadPlan): Promise<void> {
+  /** A pair of keys crosses slots if their commands do. */
+  async #runClient(random: SimRandom, workload: WorkloadPlan): Promise<void> {
+    const { transactions, watches } = workload;
     const world = this.#world;
     const operations = watches?.operations ?? 0;
-    const bursts = pace.burst === 0 ? 0 : Math.ceil((clients[0]?.operations ?? 0) / pace.burst);
     const think = (): Promise<void> => world.sleep(random.fraction() * random.pick(THINK_MS));
-    const beganMs = world.scheduler.nowMs();
+    const untilDue = createBurstPacer(world, workload, random, operations);
     for (let done = 0; done < operations; done += 1) {
-      const burstMs = beganMs + Math.floor((done * bursts) / operations) * pace.everyMs;
-      await world.sleep(Math.max(0, burstMs - world.scheduler.nowMs()) + random.fraction() * 2 * pace.pauseMs);
+      await untilDue(done);
       const running = world.members.filter(({ server }) => server !== undefined);
       if (running.length === 0) continue;
       const [pair, side] = [random.below(PAIRS), random.below(2)];

@@ -1,5 +1,6 @@
 /** A client that sends one transaction on collections at a time, each to a node of its choice. */
 import type { Level } from '@torc/base/consistency-level';
+import { createBurstPacer } from '../bursts.ts';
 import { LWW_DB } from '../buckets.ts';
 import type { SimConnection } from '../sim-connection.ts';
 import type { SimMember } from '../sim-member.ts';
@@ -31,14 +32,12 @@ export class CollectionClient {
     this.#draw = new CommandGenerator(random, name, load.plan.hasTinyPages ? 45 : 600);
   }
 
-  /** Keeps to the bursts of the other clients, so that the ring is idle for as long as without this one. */
   async run(): Promise<void> {
-    const { plan, pace, world, bursts } = this.#load;
+    const { plan, workload, world } = this.#load;
     const random = this.#random;
-    const beganMs = world.scheduler.nowMs();
+    const untilDue = createBurstPacer(world, workload, random, plan.operations);
     for (let done = 0; done < plan.operations; done += 1) {
-      const burstMs = beganMs + Math.floor((done * bursts) / plan.operations) * pace.everyMs;
-      await world.sleep(Math.max(0, burstMs - world.scheduler.nowMs()) + random.fraction() * 2 * pace.pauseMs);
+      await untilDue(done);
       const connection = await this.#connect();
       if (connection === undefined) continue;
       if (plan.hasQueues && random.chance(0.25)) await this.#useQueue(connection);

@@ -10,7 +10,7 @@ import { LWW_DB, CUSTOM_REPLICA_COUNT_DB } from '../buckets.ts';
 import { JobQueueChecker } from '../../checkers/job-queue.ts';
 import type { CallLog } from '../call-log.ts';
 import type { ClusterWorld } from '../cluster-world.ts';
-import type { ClusterPlan, CollectionWorkloadPlan, RequestTimingPlan } from '../plan.ts';
+import type { ClusterPlan, CollectionWorkloadPlan, WorkloadPlan } from '../plan.ts';
 import type { SimConnection } from '../sim-connection.ts';
 import type { SimRandom } from '../../random.ts';
 import { CollectionClient } from './collection-client.ts';
@@ -35,9 +35,7 @@ const LAST_READ_MS = 10_000;
 
 export class CollectionWorkload {
   readonly plan: CollectionWorkloadPlan;
-  readonly pace: RequestTimingPlan;
-  /** The number of bursts in which the run's other clients send their requests. */
-  readonly bursts: number;
+  readonly workload: WorkloadPlan;
   /** Whether the two keys of a pair are in different slots. */
   readonly crossesSlots: boolean;
   readonly world: ClusterWorld;
@@ -61,10 +59,8 @@ export class CollectionWorkload {
     log: CallLog,
     random: SimRandom,
   ) {
-    const { pace, clients } = workload;
     this.plan = plan;
-    this.pace = pace;
-    this.bursts = pace.burst === 0 ? 0 : Math.ceil((clients[0]?.operations ?? 0) / pace.burst);
+    this.workload = workload;
     this.crossesSlots = workload.transactions !== undefined;
     this.world = world;
     this.#log = log;

@@ -3,6 +3,7 @@
  * occasionally change that budget. `cache-history.ts` checks the replies, and `stored-sizes.ts` checks the sizes.
  */
 import type { Level } from '@torc/base/consistency-level';
+import { createBurstPacer } from '../bursts.ts';
 import type { SimCoverageAndFaultProbe } from '../../probe.ts';
 import type { SimRandom } from '../../random.ts';
 import { cacheDatabaseOf } from '../buckets.ts';
@@ -104,15 +105,11 @@ export class EvictionWorkload {
     return this.#history.check();
   }
 
-  /** Sends operations only during the other clients' bursts, so that the ring's idle periods are preserved. */
   async #runClient(random: SimRandom): Promise<void> {
     const [world, { operations }] = [this.#world, this.#plan];
-    const { pace, clients } = this.#cluster.workload;
-    const bursts = pace.burst === 0 ? 0 : Math.ceil((clients[0]?.operations ?? 0) / pace.burst);
-    const beganMs = world.scheduler.nowMs();
+    const untilDue = createBurstPacer(world, this.#cluster.workload, random, operations);
     for (let done = 0; done < operations; done += 1) {
-      const burstMs = beganMs + Math.floor((done * bursts) / operations) * pace.everyMs;
-      await world.sleep(Math.max(0, burstMs - world.scheduler.nowMs()) + random.fraction() * 2 * pace.pauseMs);
+      await untilDue(done);
       await this.#operate(random);
     }
   }

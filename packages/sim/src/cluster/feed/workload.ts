@@ -1,4 +1,5 @@
 /** Readers of the change feeds of the databases that the other clients write to, and an operator who restarts one. */
+import { createBurstPacer } from '../bursts.ts';
 import type { SimRandom } from '../../random.ts';
 import { cacheDatabaseOf, FLUSHED_DB, LWW_DB, SIBLING_VALUES_DB } from '../buckets.ts';
 import type { ClusterWorld } from '../cluster-world.ts';
@@ -71,15 +72,13 @@ export class FeedWorkload {
 
   /** Returns a function that keeps to the bursts of the other clients, and resolves to false after the last step. */
   #pacerOf(name: string): () => Promise<boolean> {
-    const { clients, feeds, pace } = this.#plan.workload;
-    const [{ world }, random, operations] = [this.#run, this.#random.fork(name), feeds?.operations ?? 0];
-    const bursts = pace.burst === 0 ? 0 : Math.ceil((clients[0]?.operations ?? 0) / pace.burst);
-    const beganMs = world.scheduler.nowMs();
+    const { workload } = this.#plan;
+    const [{ world }, random, operations] = [this.#run, this.#random.fork(name), workload.feeds?.operations ?? 0];
+    const untilDue = createBurstPacer(world, workload, random, operations, 2 * workload.pace.pauseMs);
     let done = 0;
     return async () => {
-      const burstMs = beganMs + Math.floor((done * bursts) / operations) * pace.everyMs;
-      if ((done += 1) > operations) return false;
-      await world.sleep(Math.max(0, burstMs - world.scheduler.nowMs()) + random.fraction() * 4 * pace.pauseMs);
+      if (done >= operations) return false;
+      await untilDue(done++);
       return true;
     };
   }

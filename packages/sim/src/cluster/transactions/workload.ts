@@ -12,6 +12,7 @@ import type { JointSnapshotPlan } from '@torc/server/admin/backup-plan';
 import { transactionBucketOf } from '@torc/storage/key';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import type { Reply } from '@torc/wire/resp/reply';
+import { createBurstPacer } from '../bursts.ts';
 import { appendMarkOf, checkListAppends, type ListAppendCall, marksOf } from '../../checkers/list-append.ts';
 import { SimulatedCrash } from '../../crash.ts';
 import type { SimRandom } from '../../random.ts';
@@ -168,16 +169,12 @@ export class TransactionWorkload {
     }
   }
 
-  /** Keeps to the bursts of the other clients. */
   async #runClient(client: string): Promise<void> {
     const [world, random, { operations }] = [this.#world, this.#random.fork(client), this.#plan];
-    const { clients, pace } = this.#cluster.workload;
-    const bursts = pace.burst === 0 ? 0 : Math.ceil((clients[0]?.operations ?? 0) / pace.burst);
     const operator = this.#random.fork(`snapshots of ${client}`);
-    const beganMs = world.scheduler.nowMs();
+    const untilDue = createBurstPacer(world, this.#cluster.workload, random, operations);
     for (let done = 0; done < operations; done += 1) {
-      const burstMs = beganMs + Math.floor((done * bursts) / operations) * pace.everyMs;
-      await world.sleep(Math.max(0, burstMs - world.scheduler.nowMs()) + random.fraction() * 2 * pace.pauseMs);
+      await untilDue(done);
       const running = world.members.filter(({ server }) => server !== undefined);
       if (running.length > 0 && operator.chance(SNAPSHOT_CHANCE)) {
         this.#snapshotInProgress ??= this.#takeSnapshot(operator.pick(running)).finally(
