@@ -10,7 +10,7 @@ import type { SimRing } from '@torc/testkit/sim-ring';
 import { SimClock } from '@torc/sim/clock';
 import { type DiskImage, SimDisk } from '@torc/sim/disk/disk';
 import { createEnginePorts } from '@torc/sim/runs/engine-setup';
-import { assertAllKeysRead, isCaughtUp, restart, startRing, writeAll } from '../recovery/ring.ts';
+import { assertAllKeysRead, isCaughtUp, replaceDisks, restart, startRing, writeAll } from '../recovery/ring.ts';
 
 interface Twin {
   readonly member: RingMember;
@@ -99,17 +99,30 @@ test('reconnects, restarts and an outdated disk are not mistaken for a duplicate
   await cluster.world.until(() => isCaughtUp(cluster));
 });
 
-test('a member keeps running if a peer is restored to a time before the member lost its disk', async () => {
+/** Returns a copy of a1's disk from before a2 lost its own. a2 restarts before and after the loss. */
+async function copyBeforeLoss(cluster: SimRing): Promise<DiskImage> {
+  const old = cluster.sim('a1').copyDisk();
+  await restart(cluster, 'a2');
+  await replaceDisks(cluster, 'a2');
+  await cluster.world.pass(5000);
+  await cluster.world.until(() => isCaughtUp(cluster));
+  await restart(cluster, 'a2');
+  return old;
+}
+
+test('a member is not stopped by the first restore of a peer to a time before the member lost its disk', async () => {
   const cluster = await startRing('old peer');
   const { world } = cluster;
-  const old = cluster.sim('a1').copyDisk();
-  cluster.sim('a2').loseDisk();
-  await world.settle(cluster.sim('a2').start());
-  await world.pass(5000);
+  const old = await copyBeforeLoss(cluster);
+  const restore = async () => {
+    cluster.sim('a1').restoreDisk(old);
+    await world.settle(cluster.sim('a1').start());
+    await world.pass(5000);
+  };
+  await restore();
+  assert.equal(cluster.sim('a2').member?.recoveryStatus.suspicionCount, 0);
   await world.until(() => isCaughtUp(cluster));
-  cluster.sim('a1').restoreDisk(old);
-  await world.settle(cluster.sim('a1').start());
-  await world.pass(5000);
-  assert.notEqual(cluster.sim('a2').member, undefined);
-  await world.until(() => isCaughtUp(cluster));
+  // A second process that kept replacing this one would look the same.
+  await restore();
+  assert.equal(cluster.sim('a2').member, undefined);
 });

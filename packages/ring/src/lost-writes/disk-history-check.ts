@@ -71,8 +71,8 @@ export class DiskHistoryCheck implements DiskHistory {
   readonly #keepsStamps: boolean;
   readonly #restampsAll: boolean;
   readonly #restampsShared: boolean;
-  /** Has an entry for each peer that has answered. */
-  readonly #knowsNoBoot = new Map<number, boolean>();
+  /** What each peer knew of this node in its last answer. */
+  readonly #answers = new Map<number, { boots: readonly NodeBootCountAndBootId[]; knowsNoBoot: boolean }>();
   #hasCorrectedClock = false;
   #firstAnswerMs: number | undefined;
 
@@ -93,7 +93,8 @@ export class DiskHistoryCheck implements DiskHistory {
     const request = { kind: 'ask-history', boots: ownBoots.all.slice(-BOOTS_PER_PEER) } as const;
     const history = await peers.ask(peer, request, clock.monotonicMs() + ASK_WITHIN_MS);
     if (typeof history === 'string' || history.kind !== 'history') return 'unknown';
-    this.#knowsNoBoot.set(peer, !history.boots.some((boot) => ownBoots.knows(boot)));
+    const { boots } = history;
+    this.#answers.set(peer, { boots, knowsNoBoot: !boots.some((boot) => ownBoots.knows(boot)) });
     if (history.epoch === ring.epoch && history.topologyCrc !== this.#topologyCrc())
       peers.send(peer, { kind: 'want-topology', stamp: node.stamps.last, epoch: 0 });
     const verdict = this.#verdictOf(peer, history);
@@ -105,7 +106,11 @@ export class DiskHistoryCheck implements DiskHistory {
   }
 
   knowsNoBoot(peer: number): boolean {
-    return this.#knowsNoBoot.get(peer) === true;
+    return this.#answers.get(peer)?.knowsNoBoot === true;
+  }
+
+  bootsKnownTo(peer: number): readonly NodeBootCountAndBootId[] {
+    return this.#answers.get(peer)?.boots ?? [];
   }
 
   async saveUndeliveredHints(): Promise<string | undefined> {
@@ -161,7 +166,7 @@ export class DiskHistoryCheck implements DiskHistory {
     const { clock, isolation, ring, start } = this.#deps;
     if (this.#hasCorrectedClock || this.#showsOutdated(history, verdict)) return false;
     if (this.#behindMs(history) <= MAX_BEHIND_MS || !isolation.includes(start.bootId)) return false;
-    const hasHeardAll = ring.others.every((actor) => this.#knowsNoBoot.has(actor));
+    const hasHeardAll = ring.others.every((actor) => this.#answers.has(actor));
     if (hasHeardAll || clock.monotonicMs() - (this.#firstAnswerMs ?? 0) >= HEAR_ALL_WITHIN_MS) return false;
     return this.#ownHints().some(({ id }) => isolation.includes(id.boot));
   }

@@ -61,6 +61,8 @@ export interface DiskHistory {
   ask(peer: number): Promise<DiskVerdict>;
   /** Whether the peer's last answer had none of this disk's boots. */
   knowsNoBoot(peer: number): boolean;
+  /** This node's boots in the peer's last answer. */
+  bootsKnownTo(peer: number): readonly NodeBootCountAndBootId[];
   /** Saves the writes that this node has accepted and not delivered. Returns their file, if there are any. */
   saveUndeliveredHints(): Promise<string | undefined>;
 }
@@ -99,8 +101,11 @@ export class StaleDiskCheck {
   readonly #greeted = new Set<number>();
   /** Peers that have accepted this node's current boot at any time. */
   readonly #acceptedBy = new Set<number>();
-  /** By peer, the boot that this one replaced when the peer first accepted it. */
-  readonly #replacedBoots = new Map<number, NodeBootCountAndBootId>();
+  /**
+   * By peer, the boots that it knew when it first accepted this one. If it reports one of them later, it runs on an old
+   * copy of its disk. That is assumed only once, so that two processes cannot keep replacing each other.
+   */
+  readonly #earlierBoots = new Map<number, readonly NodeBootCountAndBootId[]>();
   /** The number of connections made to each peer so far. */
   readonly #connectionCounts = new Map<number, number>();
   readonly #greeting = new Set<number>();
@@ -172,10 +177,11 @@ export class StaleDiskCheck {
   }
 
   async #greet(actor: number): Promise<void> {
-    const { peers, clock, start, recoveryStatus, ownBoots, marker, node, listener } = this.#deps;
+    const { peers, clock, start, recoveryStatus, ownBoots, history, marker, node, listener } = this.#deps;
     const reached = this.#connectionCounts.get(actor);
     if (peers.protocols.has(actor, 6) && !(await this.#checkHistory(actor))) return;
     let after: NodeBootCountAndBootId | undefined;
+    let isPeerOutdated = false;
     for (;;) {
       const greet = { kind: 'greet', ...start, ...(after === undefined ? {} : { after }) } as const;
       const reply = await peers.ask(actor, greet, clock.monotonicMs() + GREET_WITHIN_MS);
@@ -187,7 +193,8 @@ export class StaleDiskCheck {
       this.#epoch = Math.max(this.#epoch, reply.epoch);
       const { knows } = reply;
       if (knows === undefined) {
-        if (after !== undefined && !this.#acceptedBy.has(actor)) this.#replacedBoots.set(actor, after);
+        if (!this.#acceptedBy.has(actor)) this.#earlierBoots.set(actor, history.bootsKnownTo(actor));
+        else if (isPeerOutdated) this.#earlierBoots.delete(actor);
         this.#acceptedBy.add(actor);
         const isConfirmed = recoveryStatus.confirmsNewDisk(this.#acceptedBy);
         const isFirst =
@@ -199,15 +206,17 @@ export class StaleDiskCheck {
         if (this.#connectionCounts.get(actor) === reached) this.#greeted.add(actor);
         return this.#deps.falseRing.onAccepted(actor);
       }
-      if (this.#isSupersededAt(actor, knows)) return this.#stopSuperseded(actor);
-      if (!ownBoots.knows(knows) && recoveryStatus.isCleared) {
+      if (this.#isForeign(knows) && this.#acceptedBy.has(actor)) {
+        isPeerOutdated = this.#earlierBoots.get(actor)?.some((earlier) => isSameBoot(earlier, knows)) ?? false;
+        if (!isPeerOutdated) return this.#stopSuperseded(actor);
+      } else if (!ownBoots.knows(knows) && recoveryStatus.isCleared) {
         // The peer reports another boot of this node that is missing from this disk, which shows that the disk lost
         // data. This process has already discarded its replicas because of a data loss, so it does not do that again.
         // It only advances its logical clock and records the missing boot.
         if (!this.#deps.skipLostStamps()) return;
         await ownBoots.add(knows);
       } else if (!ownBoots.knows(knows)) {
-        await this.#deps.falseRing.onObjection(actor, this.#deps.history.knowsNoBoot(actor));
+        await this.#deps.falseRing.onObjection(actor, history.knowsNoBoot(actor));
         if (this.#isClosed) return;
         // Add the boot only if it is not listed yet. The handshake is repeated for as long as most of the members that
         // vote on the topology are down, which may be days, and reports the same boot each time.
@@ -246,17 +255,6 @@ export class StaleDiskCheck {
     const { forks, recoveryStatus, ring } = this.#deps;
     if (recoveryStatus.state === 'sound' && this.#acceptedBy.size > 0) forks.report([ring.actor]);
     recoveryStatus.suspect(why);
-  }
-
-  /**
-   * A peer that reports the replaced boot again runs on an old copy of its disk. That is assumed only once, so that two
-   * processes cannot keep replacing each other.
-   */
-  #isSupersededAt(peer: number, knows: NodeBootCountAndBootId): boolean {
-    if (!this.#isForeign(knows) || !this.#acceptedBy.has(peer)) return false;
-    const replaced = this.#replacedBoots.get(peer);
-    this.#replacedBoots.delete(peer);
-    return replaced === undefined || !isSameBoot(replaced, knows);
   }
 
   #isForeign(start: NodeBootCountAndBootId): boolean {
