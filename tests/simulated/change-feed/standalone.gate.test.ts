@@ -151,9 +151,22 @@ test('damaged heads fail a read, and a stop and a start replace them', async () 
 test('entries that follow the replacement of a damaged head at once are kept', async () => {
   const reader = await readerWithDamagedHeads();
   reader.cursor = await reader.ask('TORC.FEED STOP', 'TORC.FEED START', 'TORC.FEED CURSOR');
+  const { cursor, world } = reader;
   await reader.ask('SET later v');
-  await reader.world.scheduler.runFor(60_000);
   assert.equal(await reader.read(), '1 write later');
+  await world.scheduler.runFor(60_000);
+  reader.cursor = cursor;
+  assert.equal(await reader.read(), '1 write later');
+});
+
+test('the steps that pass the gap of a replaced head do not depend on the size of later entries', async () => {
+  const reader = await readerWithDamagedHeads();
+  const { node, scheduler } = reader.world;
+  await reader.ask('TORC.FEED STOP', 'TORC.FEED START', ...Array<string>(200).fill(`SET ${'k'.repeat(1000)} v`));
+  const { publishedRecords } = node.engine;
+  await scheduler.runFor(60_000);
+  const steps = node.engine.publishedRecords - publishedRecords;
+  assert.ok(steps < 100, `${steps} steps`);
 });
 
 test('entries after a damaged block are kept for the retention, and then deleted', async () => {

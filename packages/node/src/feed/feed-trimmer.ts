@@ -183,8 +183,7 @@ export class FeedTrimmer {
       const after = engine.parts.compactor.rangeOfDamage(error)?.to;
       const isInLog = after !== undefined && range.to !== undefined && compareKeys(after, range.to) < 0;
       const next = isInLog ? numberOfEntryKey(new EngineKey().pointAtEncoded(after, 0, after.length)) : Infinity;
-      const limit = Math.max(trimmed + STEP.records, lastUncountedNumber(head));
-      trimmed = Math.min(Math.max(trimmed + 1, next - 1), limit, head.last);
+      trimmed = await this.#endOfGap(log, trimmed + 1, Math.min(next - 1, head.last));
       return { entries, trimmed, trimmedCheck: 0, oldestMs: head.oldestMs };
     } finally {
       snapshot.close();
@@ -213,6 +212,16 @@ export class FeedTrimmer {
       trimmedCheck = typeof entry === 'object' ? entry.check : trimmed + 1 === head.last ? head.lastCheck : 0;
     }
     return hasAny ? { entries, trimmed, trimmedCheck, oldestMs } : undefined;
+  }
+
+  /** Finds by bisection the last number up to `high` without a readable entry. `low` has none. */
+  async #endOfGap(log: LogId, low: number, high: number): Promise<number> {
+    while (low < high) {
+      const middle = low + Math.ceil((high - low) / 2);
+      if (typeof (await this.#logs.loadSummary(log, middle)) === 'object') high = middle - 1;
+      else low = middle;
+    }
+    return low;
   }
 
   #apply(log: LedLog, head: LogHead, { entries, trimmed, trimmedCheck, oldestMs }: Step): void {
