@@ -26,7 +26,7 @@ import { DroppedReplicaCheck } from './lost-writes/dropped-replica-check.ts';
 import { FencedReplicaCheck } from './lost-writes/fenced-replica-check.ts';
 import { ForkReporter } from './lost-writes/fork-reporter.ts';
 import { LeaderHistoryCheck } from './lost-writes/leader-history-check.ts';
-import { noteLossBeforeAdoption } from './feed/feed-renewal.ts';
+import { createAdoptionNoter } from './feed/feed-renewal.ts';
 import { LostWritesFile } from './lost-writes/lost-writes-file.ts';
 import { PeerRestarts } from './lost-writes/peer-restarts.ts';
 import { saveUndeliveredHints } from './lost-writes/undelivered-hints.ts';
@@ -482,9 +482,10 @@ function clockAdvancerAfterLoss(stamps: HybridTimestampSource, recordStore: Reco
  * vectors are issued when the topology changes.
  */
 function ringView({ engine, feeds, identity, ports, recordStore, stamps }: NodeParts, files: ClusterFiles): RingView {
+  const noteAnyLoss = createAdoptionNoter(engine);
   const save = (bytes: Uint8Array, next: Topology): Promise<void> => {
     markIfOldShardingLayoutKeysRemain(engine, ring.topology, next);
-    if (feeds.any) noteLossBeforeAdoption(engine, ring.topology, next);
+    if (feeds.any) noteAnyLoss(ring.topology, next);
     return files.topologyFile.save(bytes);
   };
   const ring: RingView = new RingView(identity.actor, files.topology, save, ports.probe);

@@ -1,10 +1,12 @@
 /** The change feed of a ring. The schedules that catch its planted bugs are in `@torc/sim/workloads/feed-scenarios`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { DiskError } from '@torc/base/errors';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { classesInGeneration } from '@torc/cluster/topology/forks';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { RESTORED_FILE } from '@torc/ring/membership/cluster-files';
+import { TOPOLOGY_FILE } from '@torc/ring/membership/topology-file';
 import { ClusterRun } from '@torc/sim/cluster/cluster-run';
 import { FORMAT_VERSION_WITH_FEEDS } from '@torc/storage/commit-log/frame';
 import { feedBucketOf } from '@torc/storage/key';
@@ -133,6 +135,39 @@ test('a cursor is refused after each fork, even if all members crash as soon as 
     assert.equal(await reader.read(), '1');
   }
 });
+
+for (const isLogFull of [false, true]) {
+  test(`a member without room for the ${isLogFull ? 'note' : 'topology'} of a fork waits, and cursors stay valid`, async (t) => {
+    const reader = await Reader.start({ unsharded: [], partitionsPerMember: 0 });
+    const { ring } = reader;
+    const { world } = ring;
+    const { disk, running } = ring.sim('n3');
+    const create = disk.create.bind(disk);
+    const failure = isLogFull
+      ? t.mock.method(running.node.engine, 'setState', () => false)
+      : t.mock.method(disk, 'create', (path: string) => {
+          if (path.startsWith(TOPOLOGY_FILE)) throw new DiskError('full', path, 'no space left');
+          return create(path);
+        });
+    if (isLogFull) assert.match(String(await reader.ask('n3', 'TORC.RECOVER ACCEPT-LOSS')), /^-DISKFULL/);
+    const classes = classesInGeneration(world.topology, (_, partition) => Number(partition === 1));
+    const next = withNextEpoch(world.topology, { classes });
+    await world.settle(ring.node('n1').ring.adopt(next));
+    await world.pass(5000);
+    assert.deepEqual([await reader.read(), running.ring.epoch], ['-RESYNC', next.epoch - 1]);
+    reader.cursor = await reader.ask('n1', 'TORC.FEED CURSOR');
+    await world.pass(5000);
+    assert.equal(await reader.read(), '1');
+
+    failure.mock.restore();
+    await world.settle(running.ring.adopt(next).then(() => ring.sim('n3').crash('process')));
+    await ring.startNode('n3');
+    await world.pass(10_000);
+    assert.equal(await reader.read(), '-RESYNC');
+    reader.cursor = await reader.ask('n3', 'TORC.FEED CURSOR');
+    assert.equal(await reader.read('n3'), '1');
+  });
+}
 
 test('a command whose names do not fit beside its changes is logged as `all`', async () => {
   const reader = await Reader.start({ limits: { ...DEFAULT_NODE_OPTIONS.limits, changeBytes: 50_000 } });

@@ -37,7 +37,7 @@ export class FeedRenewal {
     this.#deps = deps;
     this.#renew = renew;
     let known = ring.topology;
-    // A renewal that ran while the topology was being stored came too early.
+    // The loss is noted again after the adoption, because an earlier renewal may precede the loss itself.
     ring.onChange((topology) => {
       if (allowsFeeds(topology) && admitsLoss(known, topology)) noteLostWritesForFeeds(node.engine);
       known = topology;
@@ -55,6 +55,12 @@ export class FeedRenewal {
     return unrenewedLoss(this.#deps.node.engine);
   }
 
+  /** While this holds, the note stays, so that a crash right after the adoption still leads to a renewal. */
+  get #awaitsTopology(): boolean {
+    const { topology, unstored } = this.#deps.ring;
+    return unstored !== undefined && admitsLoss(topology, unstored);
+  }
+
   async #renewAll(): Promise<void> {
     const { clock, node, ring } = this.#deps;
     const loss = this.#loss;
@@ -65,17 +71,23 @@ export class FeedRenewal {
     this.#isRunning = true;
     await Promise.all(databases.filter((db) => this.isDue(db)).map(renew));
     this.#isRunning = false;
-    if (databases.every((db) => this.#covered.get(db) === loss)) noteRenewedFeeds(node.engine, loss);
+    const isCovered = databases.every((db) => this.#covered.get(db) === loss);
+    if (isCovered && !this.#awaitsTopology) noteRenewedFeeds(node.engine, loss);
   }
 }
 
 /**
- * Call before `next` is stored, because a restarted member cannot compare it with its predecessor. Throws a `DiskError`
- * if the note cannot be written.
+ * Call the result before `next` is stored, because a restarted member cannot compare it with its predecessor. It throws
+ * a `DiskError` if the note cannot be written. A retry makes no further note, since each would invalidate all cursors.
  */
-export function noteLossBeforeAdoption(engine: Engine, current: Topology, next: Topology): void {
-  if (admitsLoss(current, next) && !noteLostWritesForFeedsNow(engine))
-    throw new DiskError('full', '', 'cannot store a new topology because the disk is full');
+export function createAdoptionNoter(engine: Engine): (current: Topology, next: Topology) => void {
+  let noted: { readonly from: number; readonly to: number } | undefined;
+  return (current, next) => {
+    if (noted?.from === current.epoch && noted.to === next.epoch) return;
+    if (admitsLoss(current, next) && !noteLostWritesForFeedsNow(engine))
+      throw new DiskError('full', '', 'cannot store a new topology because the disk is full');
+    noted = { from: current.epoch, to: next.epoch };
+  };
 }
 
 /** Whether a fork has been found, or a fence has given up writes. */

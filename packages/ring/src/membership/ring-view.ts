@@ -33,6 +33,7 @@ export class RingView {
   /** Must succeed before this node stores a topology that lacks it, because its directory then never starts again. */
   beforeRemoval: (() => Promise<void>) | undefined;
   #topology: Topology;
+  #unstored: Topology | undefined;
   #bytes: Uint8Array | undefined;
   #votesByReplicas: VoteCounts | undefined;
   #isDraining: boolean;
@@ -52,6 +53,11 @@ export class RingView {
 
   get topology(): Topology {
     return this.#topology;
+  }
+
+  /** A newer topology that is being stored, or that could not be stored. */
+  get unstored(): Topology | undefined {
+    return this.#unstored;
   }
 
   get epoch(): number {
@@ -190,12 +196,14 @@ export class RingView {
         await this.beforeRemoval?.();
         this.beforeRemoval = undefined;
       }
+      this.#unstored = topology;
       await this.#save(bytes, topology);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       return false;
     }
     this.#topology = topology;
+    this.#unstored = undefined;
     this.#bytes = bytes;
     this.#votesByReplicas = undefined;
     this.#isDraining = isDraining(topology, this.actor);
