@@ -101,6 +101,18 @@ test('retention frees the entries without a reader, and a stop frees everything'
   assert.match(await reader.read(), /NOFEED/);
 });
 
+test('a feed that nearly fills the disk loses its older half, and then has its retention again', async () => {
+  const reader = await Reader.start();
+  const { disk, scheduler } = reader.world;
+  for (let n = 0; n < 10; n += 1) {
+    await reader.ask(`SET ${'k'.repeat(10_000)} v`);
+    await scheduler.runFor(10_000);
+  }
+  disk.freeBytes = () => 90_000;
+  await scheduler.runFor(600_000);
+  assert.equal(reader.storedEntries, 4);
+});
+
 test('a full disk frees the entries, and a refused write is not named', async () => {
   const reader = await Reader.start(3600, { engine: { reserveBytes: 1 << 16 } });
   const { disk, scheduler } = reader.world;

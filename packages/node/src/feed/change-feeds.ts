@@ -9,6 +9,7 @@ import type { FeedDeps } from './feed-deps.ts';
 import { FeedLogs } from './feed-logs.ts';
 import { FeedReader } from './feed-reader.ts';
 import { EMPTY_LOG, type LogId } from './feed-records.ts';
+import { FeedSpaceGuard } from './feed-space-guard.ts';
 import { type FeedStatus, feedStatusOf } from './feed-totals.ts';
 import { FeedTrimmer } from './feed-trimmer.ts';
 import { FeedWriter } from './feed-writer.ts';
@@ -19,6 +20,7 @@ const LAST_GROUP = (1 << SLOT_GROUP_BITS) - 1;
 
 export class ChangeFeeds {
   readonly writer: FeedWriter;
+  readonly spaceGuard: FeedSpaceGuard;
   readonly #deps: FeedDeps;
   readonly #logs: FeedLogs;
   readonly #trimmer: FeedTrimmer;
@@ -28,6 +30,7 @@ export class ChangeFeeds {
     this.#logs = new FeedLogs(deps.engine);
     this.writer = new FeedWriter(deps, this.#logs);
     this.#trimmer = new FeedTrimmer(deps, this.#logs, this.writer);
+    this.spaceGuard = new FeedSpaceGuard(deps, this.#logs, (db, seconds) => this.#trimmer.shorten(db, seconds));
   }
 
   /** Whether this node stores records of any feed. */
@@ -42,16 +45,20 @@ export class ChangeFeeds {
   }
 
   begin(): void {
-    this.#deps.engine.format.whenAtLeast(FORMAT_VERSION_WITH_FEEDS, () => this.#trimmer.begin());
+    this.#deps.engine.format.whenAtLeast(FORMAT_VERSION_WITH_FEEDS, () => {
+      this.#trimmer.begin();
+      this.spaceGuard.begin();
+    });
   }
 
-  close(): Promise<void> {
-    return this.#trimmer.close();
+  async close(): Promise<void> {
+    await Promise.all([this.#trimmer.close(), this.spaceGuard.close()]);
   }
 
   /** Edits the heads of a partition, within one of its log entries. Throws a `Refusal` before the first write. */
   edit({ db, first, last }: SlotGroupRange, edit: FeedEdit): void {
     const { engine, ports } = this.#deps;
+    if (edit.action === 'shorten') return this.#trimmer.shorten(db, edit.keepSeconds);
     if (edit.action === 'start') engine.admit(false);
     else if (!this.#logs.exist(db)) return;
     // One new id is enough to invalidate the cursors.

@@ -4,7 +4,8 @@
  *
  * 1. Entries are deleted in order. The head keeps the check of the last deleted one, so a cursor there stays valid.
  * 2. In a stopped log and on a full disk, every entry counts as old. A stopped log's head goes with its last entry.
- * 3. The work shares the time slices of background expiry, but takes a step in every turn while the node appends
+ * 3. A node that is short of space can shorten the retention of one round (`feed-space-guard.ts`).
+ * 4. The work shares the time slices of background expiry, but takes a step in every turn while the node appends
  *    entries faster than it deletes them.
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
@@ -56,6 +57,8 @@ export class FeedTrimmer {
   /** While `FeedWriter.appendedEntries` exceeds this, the node appends faster than it trims. */
   #matchedEntries = 0;
   #sliceBeganMs = 0;
+  /** By database, the shortened retention in seconds of the current round, and of the next. */
+  #shortened = { current: new Map<number, number>(), next: new Map<number, number>() };
 
   constructor(deps: FeedDeps, logs: FeedLogs, writer: Pick<FeedWriter, 'appendedEntries'>) {
     this.#deps = deps;
@@ -82,6 +85,12 @@ export class FeedTrimmer {
     this.#dueMs = 0;
   }
 
+  shorten(db: number, keepSeconds: number): void {
+    const { next } = this.#shortened;
+    next.set(db, Math.min(keepSeconds, next.get(db) ?? Infinity));
+    this.hasten();
+  }
+
   /** Stops all further writes. Resolves when the current round has stopped reading tables. */
   async close(): Promise<void> {
     this.#isClosed = true;
@@ -95,6 +104,7 @@ export class FeedTrimmer {
     this.#sliceBeganMs = ports.clock.monotonicMs();
     this.#dueMs = this.#sliceBeganMs + MAX_ROUND_INTERVAL_MS;
     this.#confirmedMs = undefined;
+    this.#shortened = { current: this.#shortened.next, next: new Map() };
     this.#matchedEntries = this.#writer.appendedEntries;
     for (const { db } of buckets) {
       for (let group = 0; group < SLOT_GROUP_COUNT && this.#logs.exist(db) && !this.#isClosed; group += 1) {
@@ -131,11 +141,12 @@ export class FeedTrimmer {
   /** Resolves to whether it has made progress. */
   async #step(log: LedLog, head: LogHead): Promise<boolean> {
     const { backgroundWriter, clock, engine, ports } = this.#deps;
-    const keepMs = engine.isFull ? 0 : head.keepSeconds * 1000;
+    const keepSeconds = Math.min(head.keepSeconds, this.#shortened.current.get(log.db) ?? Infinity);
+    const keepMs = engine.isFull ? 0 : keepSeconds * 1000;
     const nowMs = clock.wallMs();
     // An entry from a clock that was far ahead would keep all later ones.
     const isOldAt = (passedMs: number, timeMs: number): boolean =>
-      keepMs === 0 || timeMs < passedMs - keepMs || timeMs > nowMs + keepMs;
+      keepMs === 0 || timeMs < passedMs - keepMs || timeMs > nowMs + head.keepSeconds * 1000;
     const isDue = head.trimmed < head.last ? isOldAt(nowMs, head.oldestMs) : head.keepSeconds === 0;
     if (!isDue || !this.#mayWrite(log)) return false;
     const passedMs = keepMs === 0 ? 0 : await (this.#confirmedMs ??= backgroundWriter.scope.confirmTime(nowMs));
@@ -146,7 +157,7 @@ export class FeedTrimmer {
     if (current?.trimmed !== head.trimmed || current.keepSeconds !== head.keepSeconds) return false;
     const hasEffect = step.trimmed > head.trimmed || (step.oldestMs ?? 0) !== head.oldestMs || head.keepSeconds === 0;
     if (!hasEffect || !backgroundWriter.write(log.partition, () => this.#apply(log, current, step))) return false;
-    ports.probe.reached(keepMs < head.keepSeconds * 1000 ? 'feed: trimmed on a full disk' : 'feed: trimmed');
+    ports.probe.reached(keepMs < head.keepSeconds * 1000 ? 'feed: trimmed for lack of space' : 'feed: trimmed');
     await this.#pace(step.entries.length);
     return true;
   }

@@ -1,6 +1,7 @@
 /** Edits and reads a database's change feed through the leaders of its partitions (`docs/internals/change-feed.md`). */
 import { SLOT_GROUP_BITS, slotGroupOf } from '@torc/base/position';
 import { POSITIONS_PER_SLOT_GROUP, slotGroupsOfPart } from '@torc/storage/flush-marks/mark';
+import { runInBackground } from '@torc/storage/background-errors';
 import type { FeedEdit, FeedQuery, FeedShare, ReadFeedReply } from '@torc/wire/peer/feed-messages';
 import { type RejectedOutcome, rejectedOutcome } from '../outcome.ts';
 import { refusalReply, type ReplyBody, type RequestBody } from '../peers/peer-request.ts';
@@ -9,6 +10,9 @@ import { type AskedPositions, NOT_HERE, SourceCheck } from '../scan/source-check
 import { FeedRenewal } from './feed-renewal.ts';
 
 const RENEWING = 'the feed is being restarted after a loss of writes: try again';
+
+/** The node asks again after this time. */
+const SHORTEN_WITHIN_MS = 2000;
 
 export class RingFeeds {
   readonly #deps: PageDeps;
@@ -21,6 +25,10 @@ export class RingFeeds {
     this.#renewal = new FeedRenewal(deps, (db, deadlineMs) =>
       this.edit(db, { action: 'renew', keepSeconds: 0 }, deadlineMs),
     );
+    deps.node.feeds.spaceGuard.shorten = (db, keepSeconds) => {
+      const deadlineMs = deps.clock.monotonicMs() + SHORTEN_WITHIN_MS;
+      void runInBackground(deps.clock, this.edit(db, { action: 'shorten', keepSeconds }, deadlineMs));
+    };
     sources.serve('edit-feed', (ask, deadlineMs) => this.#serveEdit(ask, deadlineMs));
     sources.serve('read-feed', (ask, deadlineMs) => this.#serveRead(ask, deadlineMs));
   }

@@ -505,6 +505,11 @@ export const EVENTS = {
     text: 'disk has free space again: accepting writes',
     fields: { fullMs: 'time for which the disk was full' },
   },
+  'feed-shortened': {
+    level: 'warn',
+    text: 'change feeds nearly fill the disk: deleting their older entries early; lower --keep, or add disk space',
+    fields: {},
+  },
   'disk-failed': {
     level: 'fatal',
     text: 'disk failed: shutting down; no unsynced write was acknowledged',

@@ -27,6 +27,8 @@ const POLL_MS = 250;
 const IDLE_POLLS = 4;
 /** The disk must have free space for this long before the recovery is logged. */
 const DISK_RECOVERY_MS = 5000;
+/** Change feeds that are shortened again within this time are not logged again. */
+const SHORTENING_MS = 600_000;
 /**
  * The start of write throttling is logged once the storage engine's write pressure ratio reaches this value. The end of
  * throttling is logged after writes have been unthrottled for `UNTHROTTLED_MS`.
@@ -53,6 +55,7 @@ const SLOPPY_MS = 5000;
 export interface NodeStatsSource {
   figures(): Pick<NodeStats, 'engine'>;
   clockAheadMs(): number;
+  readonly feeds: { readonly spaceGuard: { readonly isShortening: boolean } };
 }
 
 export type RingStateSource = Pick<
@@ -84,6 +87,7 @@ export class NodeStateLogger {
   readonly #moves: ReplicaMoveLogger;
   readonly #changes: MembershipChangeLogger;
   readonly #full = new DebouncedCondition(DISK_RECOVERY_MS);
+  readonly #shortening = new DebouncedCondition(SHORTENING_MS);
   readonly #throttled = new DebouncedCondition(UNTHROTTLED_MS);
   readonly #sloppy = new DebouncedCondition(SLOPPY_MS);
   #sloppyCommands = 0;
@@ -122,6 +126,8 @@ export class NodeStateLogger {
   /** Polls immediately. Also called when the state is known to have changed. */
   poll(): void {
     this.#pollEngine(this.#node.figures().engine);
+    if (this.#shortening.update(this.#node.feeds.spaceGuard.isShortening, this.#clock.monotonicMs()) === 'began')
+      this.#log.emit('feed-shortened', {});
     this.#pollClocks(this.#node.clockAheadMs());
     if (this.#ring === undefined) return;
     this.#idlePolls = this.#isJoined && this.#ring.isIdle ? this.#idlePolls + 1 : 0;

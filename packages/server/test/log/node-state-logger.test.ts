@@ -19,7 +19,9 @@ describe('logging of node conditions', () => {
   let lines: LogLines;
   let engine: Partial<EngineFigures>;
   let clockAheadMs = 0;
+  const spaceGuard = { isShortening: false };
   const node: NodeStatsSource = {
+    feeds: { spaceGuard },
     figures: () => ({ engine: engine as EngineFigures }),
     clockAheadMs: () => clockAheadMs,
   };
@@ -113,6 +115,15 @@ describe('logging of node conditions', () => {
     Object.assign(ring, { isUp: false, isIdle: false });
     await scheduler.runFor(250);
     assert.deepEqual(lines.take(), [{ event: 'peer-lost', peer: 'n2' }]);
+  });
+
+  test('logs once that feeds are shortened, although it happens repeatedly', async () => {
+    watch();
+    for (const isShortening of [true, false, true, false]) {
+      spaceGuard.isShortening = isShortening;
+      await scheduler.runFor(10_000);
+    }
+    assert.deepEqual(lines.take(), [{ event: 'feed-shortened' }]);
   });
 
   test('logs a clock that was set back, and members whose clocks differ by a second or more', async () => {

@@ -2,12 +2,12 @@
 import type { Reply } from './envelope.ts';
 import type { PositionsRequest } from './listing-messages.ts';
 
-/** `renew` invalidates all cursors. */
-export const FEED_ACTIONS = ['start', 'stop', 'renew'] as const;
+/** `renew` invalidates all cursors. `shorten` deletes entries early, once. */
+export const FEED_ACTIONS = ['start', 'stop', 'renew', 'shorten'] as const;
 
 export interface FeedEdit {
   readonly action: (typeof FEED_ACTIONS)[number];
-  /** The retention that `start` sets: u32, not 0. */
+  /** The retention that `start` sets, or that `shorten` applies: u32, not 0. */
   readonly keepSeconds: number;
 }
 

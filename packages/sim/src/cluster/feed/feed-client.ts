@@ -10,7 +10,7 @@ import type { ClusterWorld } from '../cluster-world.ts';
 const TRANSIENT_ERROR = /^(UNKNOWN|UNAVAILABLE|TIMEOUT|OVERLOADED|LEVEL|DISKFULL|OOM|DAMAGED|IOERR|STOPPED)/;
 
 /** The events that may invalidate any cursor, as the probe counts them. */
-const CAUSES = ['feed: trimmed on a full disk', 'feed: renewed', 'feed: a damaged head stops its log'];
+const CAUSES = ['feed: trimmed for lack of space', 'feed: renewed', 'feed: a damaged head stops its log'];
 
 /** An event may take this long to reach every leader and reader. */
 const CAUSE_LASTS_MS = 60_000;
