@@ -101,16 +101,18 @@ test('retention frees the entries without a reader, and a stop frees everything'
   assert.match(await reader.read(), /NOFEED/);
 });
 
-test('a feed that nearly fills the disk loses its older half, and then has its retention again', async () => {
+test('on a nearly full disk, only the older half of the largest feed is deleted, also if it is idle', async () => {
   const reader = await Reader.start();
   const { disk, scheduler } = reader.world;
+  await reader.ask('SELECT 1', 'TORC.FEED START', 'SET small v');
   for (let n = 0; n < 10; n += 1) {
     await reader.ask(`SET ${'k'.repeat(10_000)} v`);
     await scheduler.runFor(10_000);
   }
+  await scheduler.runFor(200_000);
   disk.freeBytes = () => 90_000;
-  await scheduler.runFor(600_000);
-  assert.equal(reader.storedEntries, 4);
+  await scheduler.runFor(60_000);
+  assert.deepEqual([reader.storedEntries, reader.world.node.engine.valueCount(feedBucketOf(1))], [5, 1024 + 1]);
 });
 
 test('a full disk frees the entries, and a refused write is not named', async () => {

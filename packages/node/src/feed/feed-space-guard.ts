@@ -3,7 +3,7 @@
  * spends its reserve on the leader's further writes, and then has no room for the deletes that would free it.
  *
  * While the disk is nearly full, and the feeds on it are larger than its free space, the node has the leaders delete
- * the older half of each feed. A feed that is too small to matter keeps its retention.
+ * the older half, by time, of the largest feed.
  */
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
@@ -11,7 +11,6 @@ import { SLOT_GROUP_COUNT } from '@torc/base/position';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { FeedDeps } from './feed-deps.ts';
 import type { FeedLogs } from './feed-logs.ts';
-import { addHead, type FeedTotals, NO_FEED_TOTALS } from './feed-totals.ts';
 
 const CHECK_INTERVAL_MS = 2000;
 
@@ -20,6 +19,14 @@ const NEARLY_FULL = { tableShare: 1 / 8, times: 4 };
 
 /** Has all leaders of a database delete the entries that are older than `keepSeconds`, once. It may fail. */
 export type ShortenFeed = (db: number, keepSeconds: number) => void;
+
+interface StoredFeed {
+  readonly db: number;
+  readonly sizeBytes: number;
+  /** The times of the first and the last entry. */
+  readonly oldestMs: number;
+  readonly newestMs: number;
+}
 
 export class FeedSpaceGuard {
   shorten: ShortenFeed;
@@ -57,44 +64,48 @@ export class FeedSpaceGuard {
 
   async #runCheck(): Promise<void> {
     try {
-      const feeds = await this.#oversizedFeeds();
-      this.isShortening = feeds.size > 0;
-      for (const [db, { oldestMs }] of feeds)
-        this.shorten(db, Math.max(1, Math.floor((this.#deps.clock.wallMs() - oldestMs) / 2000)));
+      const feed = await this.#feedToShorten();
+      this.isShortening = feed !== undefined;
+      if (feed === undefined || this.#isClosed) return;
+      const { db, oldestMs, newestMs } = feed;
+      // This node's clock may be behind those of the leaders.
+      const nowMs = Math.max(this.#deps.clock.wallMs(), newestMs);
+      this.shorten(db, Math.max(1, Math.floor((nowMs - (oldestMs + newestMs) / 2) / 1000)));
     } catch (error) {
       if (!(error instanceof Refusal || error instanceof DiskError)) throw error;
     }
   }
 
   /** A full node asks for nothing, because it may no longer receive the deletes. */
-  async #oversizedFeeds(): Promise<Map<number, FeedTotals>> {
+  async #feedToShorten(): Promise<StoredFeed | undefined> {
     const { buckets, engine } = this.#deps;
     const { reserve, tables, versionSet } = engine.parts;
     const databases = buckets.filter(({ db }) => this.#logs.exist(db));
-    const feeds = new Map<number, FeedTotals>();
-    if (databases.length === 0 || engine.isFull) return feeds;
+    if (databases.length === 0 || engine.isFull) return undefined;
     const freeBytes = tables.disk.freeBytes();
     const leastBytes = NEARLY_FULL.times * Math.max(tables.options.memtableBytes, reserve.wantedBytes);
-    if (freeBytes >= Math.max(NEARLY_FULL.tableShare * versionSet.liveBytes, leastBytes)) return feeds;
-    for (const { db } of databases) {
-      const totals = await this.#storedTotals(db);
-      if (totals.oldestMs > 0) feeds.set(db, totals);
-    }
-    const feedBytes = [...feeds.values()].reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
-    return feedBytes > freeBytes && !this.#isClosed ? feeds : new Map();
+    if (freeBytes >= Math.max(NEARLY_FULL.tableShare * versionSet.liveBytes, leastBytes)) return undefined;
+    const feeds: StoredFeed[] = [];
+    for (const { db } of databases) feeds.push(await this.#measure(db));
+    const feedBytes = feeds.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0);
+    return feedBytes > freeBytes ? feeds.sort((a, b) => b.sizeBytes - a.sizeBytes)[0] : undefined;
   }
 
-  /** Adds up the readable heads, whoever leads them. */
-  async #storedTotals(db: number): Promise<FeedTotals> {
-    let totals = NO_FEED_TOTALS;
+  /** Counts the logs whose head is readable, whoever leads them. */
+  async #measure(db: number): Promise<StoredFeed> {
+    const feed = { db, sizeBytes: 0, oldestMs: Infinity, newestMs: 0 };
     for (let group = 0; group < SLOT_GROUP_COUNT && !this.#isClosed; group += 1) {
       try {
         const head = await this.#logs.loadHead({ db, group });
-        if (head !== undefined) totals = addHead(totals, head);
+        if (head === undefined || head.sizeBytes === 0) continue;
+        const last = await this.#logs.loadSummary({ db, group }, head.last);
+        feed.sizeBytes += head.sizeBytes;
+        feed.oldestMs = Math.min(feed.oldestMs, head.oldestMs);
+        feed.newestMs = Math.max(feed.newestMs, typeof last === 'object' ? last.timeMs : head.oldestMs);
       } catch (error) {
         if (!(error instanceof DamageError)) throw error;
       }
     }
-    return totals;
+    return feed;
   }
 }

@@ -83,10 +83,11 @@ export class FeedRenewal {
 export function createAdoptionNoter(engine: Engine): (current: Topology, next: Topology) => void {
   let noted: { readonly from: number; readonly to: number } | undefined;
   return (current, next) => {
-    if (noted?.from === current.epoch && noted.to === next.epoch) return;
-    if (admitsLoss(current, next) && !noteLostWritesForFeedsNow(engine))
+    const isLoss = admitsLoss(current, next);
+    const isRetry = noted?.from === current.epoch && noted.to === next.epoch;
+    if (isLoss && !isRetry && !noteLostWritesForFeedsNow(engine))
       throw new DiskError('full', '', 'cannot store a new topology because the disk is full');
-    noted = { from: current.epoch, to: next.epoch };
+    noted = isLoss ? { from: current.epoch, to: next.epoch } : undefined;
   };
 }
 

@@ -109,8 +109,8 @@ export class DiskHistoryCheck implements DiskHistory {
     return this.#answers.get(peer)?.knowsNoBoot === true;
   }
 
-  bootsKnownTo(peer: number): readonly NodeBootCountAndBootId[] {
-    return this.#answers.get(peer)?.boots ?? [];
+  bootsKnownTo(peer: number): readonly NodeBootCountAndBootId[] | undefined {
+    return this.#answers.get(peer)?.boots;
   }
 
   async saveUndeliveredHints(): Promise<string | undefined> {

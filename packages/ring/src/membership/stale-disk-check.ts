@@ -61,8 +61,8 @@ export interface DiskHistory {
   ask(peer: number): Promise<DiskVerdict>;
   /** Whether the peer's last answer had none of this disk's boots. */
   knowsNoBoot(peer: number): boolean;
-  /** This node's boots in the peer's last answer. */
-  bootsKnownTo(peer: number): readonly NodeBootCountAndBootId[];
+  /** This node's boots in the peer's last answer. A peer before protocol 6 gives none. */
+  bootsKnownTo(peer: number): readonly NodeBootCountAndBootId[] | undefined;
   /** Saves the writes that this node has accepted and not delivered. Returns their file, if there are any. */
   saveUndeliveredHints(): Promise<string | undefined>;
 }
@@ -193,7 +193,8 @@ export class StaleDiskCheck {
       this.#epoch = Math.max(this.#epoch, reply.epoch);
       const { knows } = reply;
       if (knows === undefined) {
-        if (!this.#acceptedBy.has(actor)) this.#earlierBoots.set(actor, history.bootsKnownTo(actor));
+        const earlier = history.bootsKnownTo(actor) ?? (after === undefined ? [] : [after]);
+        if (!this.#acceptedBy.has(actor)) this.#earlierBoots.set(actor, earlier);
         else if (isPeerOutdated) this.#earlierBoots.delete(actor);
         this.#acceptedBy.add(actor);
         const isConfirmed = recoveryStatus.confirmsNewDisk(this.#acceptedBy);
