@@ -77,7 +77,7 @@ export class FeedReader {
       if (number < head.trimmed || number > head.last || (forgetsCheck && number > 0 && number === head.trimmed))
         return false;
       const known = number === head.last ? head.lastCheck : number === head.trimmed ? head.trimmedCheck : undefined;
-      // The replacement of a damaged head starts at a number that has no entry.
+      // A cursor taken right after a damaged head was replaced has check 0, and no entry to compare it with.
       if (known === undefined && log.check === 0) continue;
       if ((known ?? (await this.#logs.loadEntry(log, number, ({ check }) => check))) !== log.check) return false;
     }

@@ -55,7 +55,7 @@ export class FeedRenewal {
     return unrenewedLoss(this.#deps.node.engine);
   }
 
-  /** While this holds, the note stays, so that a crash right after the adoption still leads to a renewal. */
+  /** Until a loss's topology is stored, the loss stays noted, so that a crash right afterwards causes a renewal. */
   get #awaitsTopology(): boolean {
     const { topology, unstored } = this.#deps.ring;
     return unstored !== undefined && admitsLoss(topology, unstored);

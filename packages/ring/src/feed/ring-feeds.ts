@@ -11,7 +11,7 @@ import { FeedRenewal } from './feed-renewal.ts';
 
 const RENEWING = 'the feed is being restarted after a loss of writes: try again';
 
-/** The node asks again after this time. */
+/** The timeout of a request to shorten a feed. The next check of the disk repeats a request that has failed. */
 const SHORTEN_WITHIN_MS = 2000;
 
 export class RingFeeds {
