@@ -14,10 +14,13 @@ import type { FeedLogs } from './feed-logs.ts';
 
 const CHECK_INTERVAL_MS = 2000;
 
-/** A disk is nearly full if its free space is below this share of the tables, or this many memtables or reserves. */
+/**
+ * A disk is nearly full if its free space is less than `tableShare` of the size of all tables, or less than `times` the
+ * size of a memtable or of the reserve file.
+ */
 const NEARLY_FULL = { tableShare: 1 / 8, times: 4 };
 
-/** Has all leaders of a database delete the entries that are older than `keepSeconds`, once. It may fail. */
+/** Requests one trimming round with the retention `keepSeconds`. Failures are not reported: the next check retries. */
 export type ShortenFeed = (db: number, keepSeconds: number) => void;
 
 interface StoredFeed {
@@ -76,7 +79,7 @@ export class FeedSpaceGuard {
     }
   }
 
-  /** A full node asks for nothing, because it may no longer receive the deletes. */
+  /** Returns `undefined` if the disk is already full, because this node may then be unable to apply the deletes. */
   async #feedToShorten(): Promise<StoredFeed | undefined> {
     const { buckets, engine } = this.#deps;
     const { reserve, tables, versionSet } = engine.parts;

@@ -71,7 +71,7 @@ export class DiskHistoryCheck implements DiskHistory {
   readonly #keepsStamps: boolean;
   readonly #restampsAll: boolean;
   readonly #restampsShared: boolean;
-  /** What each peer knew of this node in its last answer. */
+  /** By peer, the boots of this node that its last reply listed, and whether this disk had none of them. */
   readonly #answers = new Map<number, { boots: readonly NodeBootCountAndBootId[]; knowsNoBoot: boolean }>();
   #hasCorrectedClock = false;
   #firstAnswerMs: number | undefined;

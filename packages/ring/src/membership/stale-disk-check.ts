@@ -61,7 +61,7 @@ export interface DiskHistory {
   ask(peer: number): Promise<DiskVerdict>;
   /** Whether the peer's last answer had none of this disk's boots. */
   knowsNoBoot(peer: number): boolean;
-  /** This node's boots in the peer's last answer. A peer before protocol 6 gives none. */
+  /** The boots of this node that the peer's last reply listed. Peers before protocol 6 are not asked. */
   bootsKnownTo(peer: number): readonly NodeBootCountAndBootId[] | undefined;
   /** Saves the writes that this node has accepted and not delivered. Returns their file, if there are any. */
   saveUndeliveredHints(): Promise<string | undefined>;

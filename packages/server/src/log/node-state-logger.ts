@@ -27,7 +27,7 @@ const POLL_MS = 250;
 const IDLE_POLLS = 4;
 /** The disk must have free space for this long before the recovery is logged. */
 const DISK_RECOVERY_MS = 5000;
-/** Change feeds that are shortened again within this time are not logged again. */
+/** The event `feed-shortened` is logged again only after this long without a shortening. */
 const SHORTENING_MS = 600_000;
 /**
  * The start of write throttling is logged once the storage engine's write pressure ratio reaches this value. The end of

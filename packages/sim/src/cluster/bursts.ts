@@ -1,4 +1,4 @@
-/** Keeps further clients to the bursts of the main clients, so that the ring is idle for as long as without them. */
+/** Aligns additional clients with the bursts of the main clients, which preserves the ring's idle periods. */
 import type { SimRandom } from '../random.ts';
 import type { WorkloadPlan } from './plan.ts';
 import type { ClusterWorld } from './cluster-world.ts';

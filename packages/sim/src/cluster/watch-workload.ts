@@ -98,7 +98,7 @@ export class WatchWorkload {
     return violation === undefined ? [] : [`appends under WATCH: ${violation}`];
   }
 
-  /** A pair of keys crosses slots if their commands do. */
+  /** The two keys of a pair are in different slots if the run has cross-slot transactions. */
   async #runClient(random: SimRandom, workload: WorkloadPlan): Promise<void> {
     const { transactions, watches } = workload;
     const world = this.#world;

@@ -7,7 +7,7 @@ export const FEED_ACTIONS = ['start', 'stop', 'renew', 'shorten'] as const;
 
 export interface FeedEdit {
   readonly action: (typeof FEED_ACTIONS)[number];
-  /** The retention that `start` sets, or that `shorten` applies: u32, not 0. */
+  /** The retention, a positive u32. `start` stores it, and `shorten` uses it for one trimming round. */
   readonly keepSeconds: number;
 }
 
