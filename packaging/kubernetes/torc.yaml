@@ -146,7 +146,7 @@ spec:
                 matchLabels: { app.kubernetes.io/name: torc }
       containers:
         - name: torc
-          image: registry.example.com/torc:0.6.0
+          image: registry.example.com/torc:0.7.0
           imagePullPolicy: IfNotPresent
           securityContext:
             allowPrivilegeEscalation: false

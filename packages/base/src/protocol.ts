@@ -6,7 +6,7 @@
  * accepts no further field there. Releases up to 0.5 sent no number, and are recognised by the names that they added.
  */
 
-export const PROTOCOL = 6;
+export const PROTOCOL = 7;
 export const MIN_PROTOCOL: number = PROTOCOL - 1;
 
 const PREFIX = 'protocol=';
