@@ -14,7 +14,7 @@ const PREFIX = 'protocol=';
 /** For each release from 0.1 to 0.5, a name that it was the first to announce. */
 const FIRST_ANNOUNCED = ['leaders', 'collections', 'eviction', 'transactions', 'roles'];
 
-/** Release 0.5 withholds a message from a peer that lacks its name. This list goes when 0.5 is no longer accepted. */
+/** A ring of release 0.5 or earlier would turn these features off for a member that was upgraded by mistake. */
 const NAMES_OF_RELEASE_0_5 = `leaders time databases conditions pubsub scripts collections redis-8-commands busy-notices
   uses use-counts whole-database layout-changes selective-switches pipelines tracking sentinel roles eviction
   replication-changes transactions`.split(/\s+/);

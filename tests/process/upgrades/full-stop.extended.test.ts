@@ -21,7 +21,7 @@ function ask({ port }: TorcProcess, ...command: string[]): Promise<string> {
   });
 }
 
-for (const name of ['0.0', '0.1', '0.2', '0.3', '0.4']) {
+for (const name of ['0.0', '0.1', '0.2', '0.3', '0.4', '0.5']) {
   const { checkout, missing } = installEarlierRelease(RELEASE_COMMITS[name] as string);
 
   test(`a ring of release ${name} opens after a full stop, also with writes that one member has missed`, {

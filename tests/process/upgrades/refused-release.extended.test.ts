@@ -1,4 +1,4 @@
-/** Real nodes of release 0.4, which is no longer accepted as a peer. */
+/** Real nodes of release 0.5, which is no longer accepted as a peer. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
@@ -9,24 +9,24 @@ import { FEW_PARTITIONS, TorcRing, waitUntilReplicasCaughtUp } from '@torc/testk
 import { until } from '@torc/testkit/until';
 import { run } from '../large-values/round-trips.ts';
 
-const { checkout, missing } = installEarlierRelease('18f3fe69');
+const { checkout, missing } = installEarlierRelease('9fa3cdda');
 const OPTIONS = { skip: skipUnlessTorc || missing, timeout: 300_000 };
 
 function refusalOf(old: string, own: string): RegExp {
   return new RegExp(
-    `release 0.4 on ${old} is incompatible with release 0.6 on ${own}: ` +
-      'upgrade the ring node by node through release 0.5, or stop all nodes and start them all with release 0.6',
+    `release 0.5 on ${old} is incompatible with release 0.7 on ${own}: ` +
+      'upgrade the ring node by node through release 0.6, or stop all nodes and start them all with release 0.7',
   );
 }
 
-test('a ring of 0.4 is not disturbed by a joiner or a member of this release, which can return', OPTIONS, async () => {
+test('a ring of 0.5 is not disturbed by a joiner or a member of this release, which can return', OPTIONS, async () => {
   await using ring = await TorcRing.start({ checkout, flags: FEW_PARTITIONS });
   const [old, skipping] = [ring.node(1), ring.node(3)];
   await run(old, ['RPUSH', 'list', 'before']);
   const flags = `--node new --port ${await freePortRange(1)} --join 127.0.0.1:${old.port}`.split(' ');
   await using joiner = await TorcProcess.beginRelease(REPOSITORY_ROOT, ...flags);
   await joiner.ended();
-  assert.match(joiner.output, /release 0.\d on the ring is incompatible with release 0.6 on this node/);
+  assert.match(joiner.output, /release 0.\d on the ring is incompatible with release 0.7 on this node/);
   assert.deepEqual(await ring.changes(), []);
 
   await skipping.stop();
@@ -47,7 +47,7 @@ test('a ring of 0.4 is not disturbed by a joiner or a member of this release, wh
   await ring.run('torc verify');
 });
 
-test('a node of release 0.4 can neither be added nor join', OPTIONS, async () => {
+test('a node of release 0.5 can neither be added nor join', OPTIONS, async () => {
   await using ring = await TorcRing.start({ flags: FEW_PARTITIONS });
   const begin = async (...flags: string[]): Promise<TorcProcess> =>
     TorcProcess.beginRelease(checkout, '--node', 'old', '--port', `${await freePortRange(1)}`, ...flags);

@@ -27,7 +27,7 @@ import { SEED } from '@torc/testkit/seed';
 import { until } from '@torc/testkit/until';
 
 export interface RollingUpgrade {
-  /** The previous release, such as `0.5`. */
+  /** The previous release, such as `0.6`. */
   readonly name: string;
   readonly commit: string;
   /** Flags for the founders. Database 0 must be sharded, because the checks need a leader on each member. */
@@ -164,7 +164,7 @@ async function assertEveryNodeReachesEveryLeader(ring: TorcRing): Promise<void> 
   });
 }
 
-/** Release 0.5 rejects most of these commands if a member does not announce their feature. */
+/** Commands with messages or forwarded forms of their own, which the loads do not send. */
 async function assertOtherCommands(ring: TorcRing): Promise<void> {
   await checkAtEveryNode(ring, ['a', 'b', 'c', 'd'], async (port, tag) => {
     await until(`the node on port ${port} answers`, TIMEOUT_MS, async () => {

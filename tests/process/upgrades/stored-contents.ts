@@ -10,6 +10,7 @@ export const RELEASE_COMMITS: Readonly<Record<string, string>> = {
   '0.3': '968d9d48',
   '0.4': '18f3fe69',
   '0.5': '9fa3cdda',
+  '0.6': 'c59b188f',
 };
 
 /** A command, as a line that is split at spaces or as its words. */
@@ -140,9 +141,19 @@ const LARGE_FLUSH: StoredContents = {
   reads: [['MGET 6 7', 'null later']],
 };
 
+/** A change feed raises the versions of the log and the manifest. */
+const CHANGE_FEED: StoredContents = {
+  since: '0.6',
+  db: 3,
+  flushed: ['TORC.FEED START', 'SET changed old', 'SET deleted old'],
+  logged: ['SET changed new', 'DEL deleted'],
+  keys: ['changed'],
+  reads: [['MGET changed deleted', 'new null']],
+};
+
 export function contentsOf(release: string): readonly StoredContents[] {
   const types = [collections('small', 8), collections('paged', 150), PAGED_STRING];
-  const all = [strings(0), strings(15), SPECIAL_STRINGS, ...types, FUNCTIONS, BUDGET, LARGE_FLUSH];
+  const all = [strings(0), strings(15), SPECIAL_STRINGS, ...types, FUNCTIONS, BUDGET, LARGE_FLUSH, CHANGE_FEED];
   const releases = Object.keys(RELEASE_COMMITS);
   return all.filter(({ since }) => releases.indexOf(since) <= releases.indexOf(release));
 }

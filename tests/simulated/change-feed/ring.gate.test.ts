@@ -213,13 +213,6 @@ test('a user sees only readable keys, and cannot stop the feed', async () => {
   assert.match(String(await reader.ask('n1', 'AUTH app x', 'TORC.FEED STOP')), /^-NOPERM/);
 });
 
-test('a feed cannot be started while a member runs release 0.5', async () => {
-  const ring = await SimRing.start({ absent: ['n3'] });
-  await ring.startNode('n3', 5);
-  await ring.world.pass(3000);
-  assert.match(String(await ring.pipeline('n1')('TORC.FEED START')), /^-UNAVAILABLE .* n3 runs an older release/);
-});
-
 test('readers keep their copies under random faults', async () => {
   const plan = {
     seed: 1,

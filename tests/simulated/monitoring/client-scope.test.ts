@@ -62,17 +62,9 @@ test('with --client-scope, plain commands cover the ring, except those of monito
   }
 });
 
-test('a member that is down or runs 0.5 is never omitted silently', async () => {
-  const [ring, output] = await startRing({ clientScope: 'ring' });
+test('a member that is down is never omitted silently', async () => {
+  const [ring] = await startRing({ clientScope: 'ring' });
   const n1 = ring.pipeline('n1');
-  await ring.stopNode('n3');
-  await ring.startNode('n3', 5);
-  Object.assign(ring.node('n3').reports, { source: () => Buffer.from('{}'), clientSource: () => assert.fail() });
-  await ring.world.pass(3000);
-  for (const reply of await n1('CLIENT LIST SCOPE REACHABLE', 'CLIENT KILL TYPE normal')) {
-    assert.match(String(reply), /^-UNAVAILABLE node n3 runs a release before 0.6/);
-  }
-  assert.notEqual(output['n2'], 'closed');
   ring.sim('n3').crash('process');
   await ring.world.pass(3000);
   assert.match(String((await n1('CLIENT LIST'))[0]), /^-UNAVAILABLE node n3 is unreachable/);

@@ -211,16 +211,6 @@ test('a user must be allowed to read the whole prefix', async () => {
   ]);
 });
 
-test('while a member runs release 0.5, a listing fails, and KEYS and DBSIZE scan', async () => {
-  const [ring] = await start({ unsharded: [] }, namesOf('k', 40));
-  await ring.stopNode('n3');
-  await ring.startNode('n3', 5);
-  await ring.world.pass(30_000);
-  const [page, keys, size] = await ring.pipeline('n1')('TORC.RANGE k', 'KEYS k*', 'DBSIZE');
-  assert.match(String(page), /^-ERR member n3 runs an older release/);
-  assert.deepEqual([(keys as string[]).length, size], [40, 40]);
-});
-
 test('DBSIZE reads a sharded database once, and then follows writes and failovers', async (context) => {
   const [ring, ask] = await start({ unsharded: [] }, namesOf('k', 2000));
   assert.deepEqual(await ask('DBSIZE'), [2000]);

@@ -125,14 +125,3 @@ test('a leader that stops for a second in every four does not keep regaining its
   assert.equal(leads(leader), 0);
   assert.deepEqual(await ring.finish(), []);
 });
-
-test('no member is judged while one runs release 0.5, which would hand leadership back', async () => {
-  const ring = await SlowMemberRing.start({ pauseMs: 200 });
-  const [leader, old] = ring.replicas;
-  await ring.world.settle(old.stop());
-  old.protocol = 5;
-  await ring.world.settle(old.start());
-  leader.starve(150, 30);
-  await ring.expectSameLeaders(8000);
-  assert.deepEqual(await ring.finish(), []);
-});

@@ -5,6 +5,7 @@ import { RingApi } from '@torc/control/ring-api';
 import { relayedLinks, unreachableLeaders } from '@torc/control/status/link-status';
 import { ringStatus } from '@torc/control/status/ring-status';
 import type { MemberChangeRequest } from '@torc/ring/membership/change-results';
+import { LinkDetour } from '@torc/ring/peers/link-detour';
 import { convergenceProblems } from '@torc/sim/cluster/convergence';
 import { callMembershipApi } from '@torc/sim/cluster/operator';
 import { RELIABLE_NETWORK } from '@torc/sim/network/settings';
@@ -413,11 +414,9 @@ test('during a relay, the tombstone horizon advances, a member joins, and the re
   assert.deepEqual(await ring.pipeline('n2')('GET gone'), [null]);
 });
 
-test('a member of release 0.5 relays nothing, and the member without a route reports its leader', async () => {
+test('a member that finds no route reports its leader', async (t) => {
   const [ring, leader, cut, third] = await start();
-  await ring.stopNode(third);
-  await ring.startNode(third, 5);
-  await ring.world.pass(1000);
+  t.mock.method(LinkDetour.prototype, 'tryRoute', () => {});
   const api = new RingApi(ring.node(cut), ring.sim(cut).clock);
   assert.ok(api.isReady);
   const fault = ring.world.network.cut([leader], [cut]);

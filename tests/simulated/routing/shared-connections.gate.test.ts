@@ -1,6 +1,7 @@
 /** Two members use one connection for both their links (`docs/internals/connections.md`). */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { MIN_PROTOCOL, PROTOCOL } from '@torc/base/protocol';
 import { SimConnection } from '@torc/sim/network/connection';
 import { RELIABLE_NETWORK } from '@torc/sim/network/settings';
 import { SimTransport } from '@torc/sim/network/transport';
@@ -39,15 +40,15 @@ test('members that dial each other at once keep one connection, whatever the del
   }
 });
 
-test('the members join the connections of a restarted one, and keep two with release 0.5', async (t) => {
+test('the members join the connections of a restarted one, also of the previous release', async (t) => {
   const connections = watchConnections(t);
   const ring = await SimRing.start(OPTIONS);
-  for (const protocol of [5, 6]) {
+  for (const protocol of [MIN_PROTOCOL, PROTOCOL]) {
     await ring.stopNode('n2');
     await ring.world.pass(1000);
     await ring.startNode('n2', protocol);
     await ring.world.pass(1000);
-    assert.deepEqual(connections(), protocol === 6 ? ALL_PAIRS : [...ALL_PAIRS, 'n1 n2', 'n2 n3'].sort());
+    assert.deepEqual(connections(), ALL_PAIRS);
     for (const id of ['n1', 'n2', 'n3']) assert.deepEqual(await ring.pipeline(id)('SET k 1', 'INCR k'), ['OK', 2]);
     const sentBefore = ring.world.network.sentMessages;
     await ring.world.pass(1000);

@@ -2,7 +2,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { runPurgedWatchedKeyScenario } from '@torc/sim/workloads/purged-watched-key';
-import { EngineKey } from '@torc/storage/key';
 import { SimRing } from '@torc/testkit/sim-ring';
 import { PlainClient } from '../../support/simulated-server/plain-client.ts';
 import { RespWorld } from '../../support/simulated-server/resp-world.ts';
@@ -38,18 +37,6 @@ test("a compaction within a minute of WATCH does not fail the transaction for an
 
 test('a ring discards the transaction only if the key was changed, also across slots and after a failover', async () => {
   assert.deepEqual(await runPurgedWatchedKeyScenario(1, []), []);
-});
-
-test('while a member runs release 0.5, WATCH gives an absent key the version that EXEC finds', async () => {
-  const ring = await SimRing.start({ partitionBits: 1 });
-  const key = new EngineKey().pointAt(0, Buffer.from('k'), 0, 1);
-  const floor = (): number => ring.node('n1').node.purged.floorOfLaterWrites(key);
-  await ring.world.pass(5000);
-  assert.ok(floor() > 0);
-  await ring.stopNode('n3');
-  await ring.startNode('n3', 5);
-  await ring.world.pass(3000);
-  assert.equal(floor(), 0);
 });
 
 test('a DEL of a missing key neither fails a transaction, nor hides an earlier change', async () => {

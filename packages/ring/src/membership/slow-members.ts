@@ -15,9 +15,6 @@ import type { PickNodeDependencies } from '../shared-parts.ts';
 
 export { SLOWNESS_CAUSES, type SlownessCause, type SlownessVerdict } from '@torc/cluster/failure/slowness';
 
-/** Earlier releases would return leadership to a slow member, and would drop its report from the gossip they relay. */
-const MIN_PROTOCOL = 6;
-
 /** A send queue above this size holds more than the messages of one turn. */
 const FULL_LINK_BYTES = 64 * 1024;
 
@@ -65,7 +62,7 @@ export class SlowMembers {
 
   /** Call once in each round of gossip. Returns the report to gossip, if there is one. */
   round(): SlownessReport | undefined {
-    const { clock, log, peers, ring } = this.#deps;
+    const { clock, log } = this.#deps;
     const nowMs = clock.monotonicMs();
     const elapsedMs = nowMs - this.#windowBeganMs;
     const waits = elapsedMs < SLOWNESS_WINDOW_MS ? undefined : this.#takeWaits();
@@ -82,8 +79,7 @@ export class SlowMembers {
     this.#writtenBytes = log.writtenBytes;
     this.#fastestRoundTripMs = undefined;
     const report = this.#judge.judge(window, this.#others(), nowMs);
-    const hasOlderMember = ring.others.some((actor) => (peers.protocols.of(actor) ?? MIN_PROTOCOL) < MIN_PROTOCOL);
-    this.#report = hasOlderMember || this.#ignoresSlowness ? undefined : report;
+    this.#report = this.#ignoresSlowness ? undefined : report;
     return this.#report;
   }
 

@@ -3,7 +3,8 @@
  * the others restart, so they know nothing of its release. It then returns, is upgraded, and is downgraded again.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
-import { MIN_PROTOCOL, PROTOCOL } from '@torc/base/protocol';
+import { PROTOCOL } from '@torc/base/protocol';
+import { FORMAT_UPGRADES } from '@torc/cluster/format-upgrades';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { sendPipeline } from './list-client.ts';
 import { createSmallRingFixture } from './small-ring.ts';
@@ -30,7 +31,7 @@ async function runUpgrade(
   planted: readonly PlantedBug[],
   { predatesCollections, command }: Upgrade,
 ): Promise<readonly string[]> {
-  const oldRelease = MIN_PROTOCOL - 1;
+  const oldRelease = FORMAT_UPGRADES[predatesCollections ? 'collections' : 'transactions'].minProtocol - 1;
   // The unsharded database gives the ring a format that allows moves, so that only the member's release is unknown.
   const layout = predatesCollections ? {} : { buckets: ['default', 'other'], unsharded: [1] };
   const shape = { planted, racks: ['r', 'r', 'r'], partitionBits: 1, predatesCollections, ...layout };
