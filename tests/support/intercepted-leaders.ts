@@ -29,6 +29,7 @@ export function interceptLeaders(real: RouterApi, actor: number): InterceptedLea
     partitionAt: (db, position) => real.partitionAt(db, position),
     rangeIdAt: (db, position) => real.rangeIdAt(db, position),
     admits: (partition, db) => real.admits(partition, db),
+    mayRunWithoutLeader: (db, level) => real.mayRunWithoutLeader(db, level),
     pauseOf: (db) => real.pauseOf(db),
     leaderOf: (partition) => real.leaderOf(partition),
     // Disable the local fast paths, so that every command goes through `run`.

@@ -311,9 +311,10 @@ export interface CommandRoutingTraits {
    */
   readonly replyIfChanged: (args: CommandArgs) => string | undefined;
   /**
-   * How to run the command if its keys are in several slots. With `sum`, `list` and `ok`, each leader runs the command
-   * on its own keys, and the replies are respectively summed, concatenated or reduced to one OK. With `values`, the
-   * values are fetched from their leaders, and the command runs on the node that received it.
+   * How to run the command if its keys are in several slots and it may be split (`routing/multi-slot-route.ts`). With
+   * `sum`, `list` and `ok`, each leader runs the command on its own keys, and the replies are respectively summed,
+   * concatenated or reduced to one OK. With `values`, the values are fetched from their leaders, and the command runs
+   * on the node that received it.
    */
   readonly acrossSlots?: 'sum' | 'list' | 'ok' | 'values' | undefined;
   /**

@@ -3,10 +3,13 @@ import type { RingApi } from '@torc/control/ring-api';
 import type { RouterApi } from '@torc/ring/request';
 
 /**
- * The options for a MULTI whose keys span several slots. `each` runs its commands separately if they are only reads and
- * blind writes, and `atomic` never does. `refuse` rejects it, and every other command that cannot be split.
+ * The options for commands and transactions whose keys span several slots (`routing/multi-slot-route.ts`). `atomic`
+ * splits them only at a level that may run without a leader. `each` always splits commands such as MSET, and a MULTI of
+ * reads and blind writes. `refuse` splits those commands, and rejects all others and every MULTI.
  */
-export const CROSS_SLOT_TRANSACTION_MODES = ['each', 'atomic', 'refuse'] as const;
+export const CROSS_SLOT_TRANSACTION_MODES = ['atomic', 'each', 'refuse'] as const;
+export type CrossSlotTransactionMode = (typeof CROSS_SLOT_TRANSACTION_MODES)[number];
+export const DEFAULT_CROSS_SLOT_TRANSACTION_MODE: CrossSlotTransactionMode = 'atomic';
 
 /**
  * The keys that SCAN, KEYS and DBSIZE cover. With `node` they cover only the keys that this node leads, so a cluster
@@ -18,7 +21,8 @@ export const KEY_SCAN_SCOPES = ['ring', 'node'] as const;
 export type RingPositionFilter = (position: number) => boolean;
 
 export interface RoutingOptions {
-  readonly multiOverSlots?: (typeof CROSS_SLOT_TRANSACTION_MODES)[number];
+  /** Default: `DEFAULT_CROSS_SLOT_TRANSACTION_MODE`. */
+  readonly multiOverSlots?: CrossSlotTransactionMode | undefined;
   readonly keyScope?: (typeof KEY_SCAN_SCOPES)[number];
 }
 

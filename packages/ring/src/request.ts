@@ -375,6 +375,8 @@ export interface RouterApi {
    * before it calls `rangeIdAt`.
    */
   pauseOf(db: number): Promise<undefined> | undefined;
+  /** Whether this node may serve commands of the database at this level without a leader. */
+  mayRunWithoutLeader(db: number, level: Level): boolean;
   /** Sends a request to its partition's leader. The request may complete before this call returns. */
   run(request: RoutedRequest): void;
   /** Withdraws the requests of all callers that have left, at the end of this event-loop turn. */

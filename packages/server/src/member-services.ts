@@ -37,7 +37,7 @@ export class RingMemberServices {
     const { log } = runtime;
     const { clock } = runtime.ports;
     const { node, router: leaders } = member;
-    const { keyScope = 'ring', multiOverSlots = 'each', redirect = 'off' } = options;
+    const { keyScope = 'ring', multiOverSlots, redirect = 'off' } = options;
     const ring = new RingApi(member, clock);
     const mayJoin = (name: string): boolean => options.admit !== 'added' || this.#autoscaler?.expects(name) === true;
     const { addressExchange, changes } = peers.serve(member, ring, { mayJoin, settings: { node, users } }, (error) =>

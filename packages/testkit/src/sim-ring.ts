@@ -277,7 +277,7 @@ function topologyOf(options: SimRingOptions): Topology {
 function overridesOf(options: SimRingOptions): MemberOverrides {
   const {
     keyScope = 'ring',
-    multiOverSlots = 'each',
+    multiOverSlots,
     sentinelMinority,
     leaderPlacement,
     withoutMajority,

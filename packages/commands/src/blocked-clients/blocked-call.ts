@@ -157,7 +157,8 @@ export class BlockedCall {
     }
     const place = new HashRangeOfKeysFinder(ringHost.leaders);
     place.addKeys(call, this.command);
-    if (place.problem === CROSS_SLOT && routeOfCommand(this.command, true) === 'each-key') return this.#divide(part);
+    if (place.problem === CROSS_SLOT && routeOfCommand(call, this.command, true) === 'each-key')
+      return this.#divide(part);
     const mayRedirect = this.#mayRedirect && !this.hasWaited && this.#parts.length === 1;
     const role = place.roleOf(call, this.command);
     const problem =

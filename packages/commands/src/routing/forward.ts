@@ -188,15 +188,17 @@ function forwardSeveral(
     const settle = (render: ReplyRenderer, tookUs = 0): void => sink.settle(render, tookUs, caller);
     const parts = splitByPartition(call, command, ringHost.leaders);
     if (typeof parts === 'string') {
-      const readsValues = parts === CROSS_SLOT && routeOfCommand(command) === 'fetch';
+      const readsValues = parts === CROSS_SLOT && routeOfCommand(call, command) === 'fetch';
       if (readsValues) return fetchKeysAndRunLocally(call, ringHost, command, settle);
       if (isCrossSlotProblem(parts) && canRunAcrossSlots(call, command))
         return forwardAcrossSlots(call, ringHost, command, sink);
       return settle(renderError(routingErrorReply(call, parts)));
     }
     const [only] = parts;
+    // Keys of several slots in one hash range have one leader, which runs the command atomically.
     if (only !== undefined && parts.length === 1) forwardWhole(call, ringHost, command, only.rangeId, sink, redirect);
-    else forwardParts(call, ringHost, command, parts, caller, sink);
+    else if (routeOfCommand(call, command) === 'split') forwardParts(call, ringHost, command, parts, caller, sink);
+    else forwardAcrossSlots(call, ringHost, command, sink);
   } catch (error) {
     if (!(error instanceof CodecError) && errorReplyOfException(error) === undefined) throw error;
     sink.settle(renderException(error), 0, copyCallArgsWithSession(call));

@@ -22,6 +22,7 @@ import {
   singleKeyArgIndex,
 } from '../table/keys.ts';
 import type { Transaction } from '../transaction.ts';
+import { readLevelIn, writeLevelIn } from './levels.ts';
 import {
   maySplitTransaction,
   type MultiSlotRoute,
@@ -85,7 +86,7 @@ function recordCommand(call: Call, command: Command): UseMeter | undefined {
   // A flush deletes these keys itself, and works in both layouts.
   if (isFlushCutoffKey(args.bytes, args.starts[1] as number, args.ends[1] as number)) return undefined;
   const mayBlock = isBlockingCommand(command) && blockingTimeoutMsOf(command, args) !== undefined;
-  const kind = EFFECTS[routeOfCommand(command, mayBlock)];
+  const kind = EFFECTS[routeOfCommand(call, command, mayBlock)];
   node.uses.note(db, kind, new UseDescription(nameOf(command), differing));
   const meter = kind === 'slower' ? UseMeter.of(node.uses, db) : undefined;
   meter?.addArguments(args, keyArguments(command, args));
@@ -227,14 +228,16 @@ function recordTransaction(call: Call, transaction: Transaction<Command> | undef
 }
 
 function noteTransaction(
-  { node, ringHost }: Call,
+  call: Call,
   transaction: Transaction<Command>,
   db: number,
   differing: readonly KeyBytes[],
 ): void {
+  const { node } = call;
   const { queue, watched } = transaction;
   const routed = queue.filter(({ command }) => isRoutedByKeys(command));
-  const route = routeOfTransaction(routed, maySplitTransaction(ringHost, watched.length));
+  const level = routed.some(({ command }) => command.writes) ? writeLevelIn(call, db) : readLevelIn(call, db);
+  const route = routeOfTransaction(routed, watched.length === 0 && maySplitTransaction(call, level, [db]));
   const unsplit = route === 'split' ? undefined : routed.find((one) => !runsInSplitTransaction(one));
   const cause = watched.length > 0 ? ' after WATCH' : unsplit ? ` of ${nameOf(unsplit.command)}` : '';
   node.uses.note(db, EFFECTS[route], new UseDescription(`MULTI${cause}`, differing));

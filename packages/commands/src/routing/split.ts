@@ -13,7 +13,7 @@ import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { keyArguments } from '../table/keys.ts';
-import { routeOfCommand } from './multi-slot-route.ts';
+import { isSplitByKeys } from './multi-slot-route.ts';
 import { HashRangeOfKeysFinder, CROSS_SLOT } from './shared-hash-range.ts';
 import { elementByteRanges, isError, firstLineOf } from './reply-parsing.ts';
 
@@ -43,7 +43,7 @@ export function splitByPartition(
   if (rangeId === undefined) return problem ?? CROSS_SLOT;
   if (problem === undefined) return [{ rangeId, picks: undefined }];
   const step = command.keys[2];
-  if (problem !== CROSS_SLOT || routeOfCommand(command) !== 'split') return problem;
+  if (problem !== CROSS_SLOT || !isSplitByKeys(command)) return problem;
   // The number of arguments is wrong: send the whole command to any leader, which reports the error.
   if ((args.count - 1) % step !== 0) return [{ rangeId, picks: undefined }];
   command.checkLimits?.(call);

@@ -154,7 +154,7 @@ const mget: CommandTableRow = {
   keySpecs: [{ flags: ['RO', 'access'], last: -1 }],
   tips: ['request_policy:multi_shard'],
   since: '1.0.0',
-  summary: 'Returns the values of several keys. Atomic, except across slots of a sharded database.',
+  summary: 'Returns the values of several keys.',
   complexity: 'O(N)',
   syntax: 'key ...',
   acrossSlots: 'list',

@@ -1,7 +1,4 @@
-/**
- * MSET, MSETNX and MSETEX. They are atomic, except for an MSET across slots of a ring, whose error lists the failed
- * keys.
- */
+/** MSET, MSETNX and MSETEX. Only MSET may be split across slots, and its error then lists the failed keys. */
 import { argLength, type CommandArgs, hasKeywordArg, parseInt64Arg, SYNTAX_ERROR } from '../args.ts';
 import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
@@ -21,7 +18,7 @@ const mset: CommandTableRow = {
   keySpecs: [{ flags: ['OW', 'update'], last: -1, step: 2 }],
   tips: ['request_policy:multi_shard', 'response_policy:all_succeeded'],
   since: '1.0.1',
-  summary: 'Sets several keys. Atomic, except across slots of a sharded database.',
+  summary: 'Sets several keys.',
   complexity: 'O(N)',
   syntax: '{key value} ...',
   isBlind: true,

@@ -3,21 +3,22 @@
  *
  * 1. If all keys, including the watched ones, are in one slot or in one unsharded database, the transaction runs
  *    atomically on their leader.
- * 2. Otherwise, if no key is watched and every command can run independently (`isSeparable`), each partition runs its
- *    own commands in order. Client libraries send bulk calls this way. It is not atomic, and `--multi-over-slots` can
- *    prevent it. If some partitions only delete or expire keys, those that add data go first. Unless they all
- *    commit, the others are skipped, so that a value that moves between two keys is not lost.
+ * 2. Otherwise, if the user has allowed it (`maySplitTransaction`), no key is watched and every command can run
+ *    independently (`isSeparable`), each partition runs its own commands in order. That is not atomic. If some
+ *    partitions only delete or expire keys, those that add data go first. Unless they all commit, the others are
+ *    skipped, so that a value that moves between two keys is not lost.
  * 3. Commands without keys run on this node, after the leaders have replied. PUBLISH therefore sends its message
  *    after the commit. It is skipped unless every leader has confirmed its part.
  * 4. The commands of rules 2 and 3 cannot roll back the others, so their limits are checked before anything is sent.
- * 5. Any other transaction runs atomically across its slots and databases (`../cross-slot`).
+ * 5. Any other transaction runs atomically across its slots and databases (`../cross-slot`). It cannot lock a whole
+ *    database, so a DBSIZE that follows its writes to that database is treated as a command without keys.
  */
 import { asciiBytes } from '@torc/base/bytes';
 import { groupBy } from '@torc/base/group-by';
 import type { RequestBudget, RequestOutcome } from '@torc/ring/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Call } from '../call.ts';
-import type { CommandForwardingContext } from '../command.ts';
+import type { Command, CommandForwardingContext } from '../command.ts';
 import { EXEC_ABORT, errorReplyOfException } from '../errors.ts';
 import { requirePublishable } from '../pubsub/publish.ts';
 import { canRunAcrossSlots, supportsCrossSlotCommands } from '../cross-slot/support.ts';
@@ -97,8 +98,9 @@ class ForwardedExec {
   readonly #ringHost: RingAccess;
   readonly #settle: (render: ReplyRenderer) => void;
   readonly #watched: readonly WatchedKey[];
-  readonly #queue: readonly (Step | QueuedTransactionCall)[];
-  readonly #steps: readonly Step[];
+  readonly #maySplit: boolean;
+  #queue: readonly (Step | QueuedTransactionCall)[];
+  #steps: readonly Step[];
   #settings: ForwardedRequestSettings;
   /** A ring position in the transaction's slot. */
   #position = 0;
@@ -116,6 +118,7 @@ class ForwardedExec {
     this.#steps = this.#queue.filter((one) => 'parts' in one);
     const writes = this.#steps.some(({ command }) => command.writes);
     this.#settings = requestSettingsOf(call, ringHost, { writes, databases: () => this.#databases() });
+    this.#maySplit = this.#watched.length === 0 && maySplitTransaction(call, this.#settings.level, this.#databases());
     call.session.transaction = undefined;
     if (call.node.probe.planted('message-leaves-before-commit')) this.#publishEarly();
   }
@@ -123,12 +126,9 @@ class ForwardedExec {
   /** The budget applies only if the transaction is not split. */
   start(budget: RequestBudget | undefined): void {
     if (this.#queue.some(lacksLeader)) return this.#settle(renderError(NO_SINGLE_LEADER));
+    let place = this.#findPlace();
+    if (isCrossSlotProblem(place.problem) && this.#detachCounts()) place = this.#findPlace();
     const steps = this.#steps;
-    const place = new HashRangeOfKeysFinder(this.#ringHost.leaders);
-    for (const { key } of this.#watched) place.addPosition(key.bucket, key.position);
-    for (const { call, command } of steps) place.addKeys(call, command);
-    // A script without declared keys runs with the other commands, or in slot 0 if they have no keys either.
-    for (const { call, command } of steps) if (command.script !== undefined) place.addPosition(call.db, place.position);
     this.#position = place.position;
     const isCrossSlot = isCrossSlotProblem(place.problem) && this.#runsAcrossSlots();
     if (isCrossSlot) this.#settings = { ...this.#settings, role: 'cross-slot' };
@@ -152,6 +152,34 @@ class ForwardedExec {
     });
   }
 
+  #findPlace(): HashRangeOfKeysFinder {
+    const steps = this.#steps;
+    const place = new HashRangeOfKeysFinder(this.#ringHost.leaders);
+    for (const { key } of this.#watched) place.addPosition(key.bucket, key.position);
+    for (const { call, command } of steps) place.addKeys(call, command);
+    // A script without declared keys runs with the other commands, or in slot 0 if they have no keys either.
+    for (const { call, command } of steps) if (command.script !== undefined) place.addPosition(call.db, place.position);
+    return place;
+  }
+
+  /** Lets DBSIZE run after a simple transaction that is not split (rule 5). Returns whether there was one. */
+  #detachCounts(): boolean {
+    const steps = this.#steps;
+    if (this.#maySplit || this.#watched.length > 0 || this.#ringHost.multiOverSlots === 'refuse') return false;
+    if (!steps.every(({ call, command }) => command.isSeparable(call.args))) return false;
+    const counts = new Set<QueuedTransactionCall>();
+    const writtenLater = new Set<number>();
+    for (const step of steps.toReversed()) {
+      const { call, command } = step;
+      if (command.writes) writtenLater.add(call.db);
+      else if (mayRunAfterTransaction(command) && !writtenLater.has(call.db)) counts.add(step);
+    }
+    if (counts.size === 0) return false;
+    this.#queue = this.#queue.map((one) => (counts.has(one) ? { call: one.call, command: one.command } : one));
+    this.#steps = steps.filter((step) => !counts.has(step));
+    return true;
+  }
+
   #databases(): number[] {
     const databases = new Set(this.#watched.map(({ key }) => key.bucket));
     for (const { call, command } of this.#steps) for (const db of databasesOf(call, command)) databases.add(db);
@@ -161,13 +189,9 @@ class ForwardedExec {
   #runsAcrossSlots(): boolean {
     const [steps, watched] = [this.#steps, this.#watched];
     const commands = steps.map(({ call, command }) => ({ command, args: call.args }));
-    if (routeOfTransaction(commands, this.#maySplit()) !== 'cross-slot') return false;
+    if (routeOfTransaction(commands, this.#maySplit) !== 'cross-slot') return false;
     if (!watched.every(({ key }) => supportsCrossSlotCommands(this.#call, key.bucket))) return false;
     return steps.every(({ call, command }) => canRunAcrossSlots(call, command));
-  }
-
-  #maySplit(): boolean {
-    return maySplitTransaction(this.#ringHost, this.#watched.length);
   }
 
   #sendSeparately(problem: string): void {
@@ -179,7 +203,7 @@ class ForwardedExec {
         : problem,
     );
     const isSeparable = this.#steps.every(({ call, command }) => command.isSeparable(call.args));
-    if (!this.#maySplit() || !isSeparable) return this.#settle(refused);
+    if (!this.#maySplit || !isSeparable) return this.#settle(refused);
     for (const step of this.#steps) {
       const parts = splitByPartition(step.call, step.command, leaders);
       if (typeof parts === 'string') return this.#settle(refused);
@@ -310,6 +334,10 @@ function runsAtLeader({ call, command }: QueuedTransactionCall): boolean {
   return command.coversDatabase === true
     ? isUnshardedDatabase(call, call.db)
     : mustRunOnPartitionLeaders(call, command);
+}
+
+function mayRunAfterTransaction(command: Command): boolean {
+  return command.coversDatabase === true && routeWithAllKeys(command, 'transaction') === 'split';
 }
 
 /** Whether the command could be queued only because its database had one leader, and that is no longer true. */

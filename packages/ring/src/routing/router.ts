@@ -9,6 +9,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { EMPTY_RANGE } from '@torc/base/byte-range';
+import type { Level } from '@torc/base/consistency-level';
 import type { Leadership } from '@torc/cluster/leadership';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import type { ReplicationNoticeToLocalNode } from '@torc/cluster/replication/outbox';
@@ -243,6 +244,12 @@ export class Router implements RouterApi, ReplicationObserver {
 
   leaderOf(partition: number): number | undefined {
     return this.routes.leaderOf(partition);
+  }
+
+  mayRunWithoutLeader(db: number, level: Level): boolean {
+    const partition = this.partitionAt(db, 0);
+    const demand = partition === undefined ? undefined : this.routes.demandOf(partition, level);
+    return demand !== undefined && 'leaderless' in demand && demand.leaderless !== undefined;
   }
 
   run(request: RoutedRequest): void {

@@ -47,6 +47,9 @@ const FREE_GUESSES = 64;
 const GUESSES_PER_KEY = 16;
 const MAX_GUESSED_KEY_BYTES = 1024;
 
+/** Maximum number of slots that are asked for a value of any size in one round. Each may reply with 16 MiB. */
+const MAX_LARGE_VALUES_PER_FETCH = 16;
+
 const NO_PAGES: WantedPages = { collectionBytes: 0 };
 
 /** The approximate size of a record's metadata. */
@@ -104,6 +107,8 @@ export class AcquiredRecords implements WriteSetSource {
   readonly #guesses = new Set<string>();
   /** The keys whose values count towards the limit on reads. */
   readonly #usedValues = new Set<AcquiredKey>();
+  /** The acquired strings whose values have not been sent, by `qualifiedName`. */
+  readonly #omitted = new Map<string, { readonly slot: SlotId; readonly name: string }>();
   /** An entry for each acquired head that has pages, by `collectionName`. */
   readonly #collections = new Map<string, AcquiredPages>();
   /** The keys that the command has written in any of its runs, by `qualifiedName`. */
@@ -116,6 +121,7 @@ export class AcquiredRecords implements WriteSetSource {
   #keyCount = 0;
   #usedBytes = 0;
   #isAcquiringGuesses = false;
+  #hasMissedValue = false;
 
   constructor(deps: AcquiredRecordsDeps, transaction: Transaction, isForScript: boolean) {
     this.#deps = deps;
@@ -219,7 +225,7 @@ export class AcquiredRecords implements WriteSetSource {
       for (const [slot, { keys }] of wanted) this.#deps.admitKeys(slot, keys);
       this.#deps.reserve([...wanted.values()].reduce((sum, one) => sum + maxResponseBytes(one), this.sizeBytes));
       const grants = await this.transaction.acquire(wanted);
-      for (const [at, granted] of grants.entries()) this.#add(databaseOfSlot(slots[at] as SlotId), granted);
+      for (const [at, granted] of grants.entries()) this.#add(slots[at] as SlotId, granted);
       this.#deps.reserve(this.sizeBytes);
     }
     for (const { missed } of this.#missingPages) missed.clear();
@@ -236,7 +242,7 @@ export class AcquiredRecords implements WriteSetSource {
     const wanted = new Map<SlotId, Wanted>();
     for (const [slot, { keys: names, omittedKey }] of this.#missing) {
       const needsValue = omittedKey !== undefined;
-      const keys = needsValue ? [omittedKey, ...names] : [...names];
+      const keys = needsValue ? [...new Set([omittedKey, ...names])] : [...names];
       const { page, optionalPages, collectionBytes } = pagesBySlot.get(slot) ?? NO_PAGES;
       wanted.set(slot, { keys, needsValue, valueBytes, isForScript, page, optionalPages, collectionBytes });
     }
@@ -248,10 +254,14 @@ export class AcquiredRecords implements WriteSetSource {
     return this.sizeBytes <= MAX_TRANSACTION_BYTES && !this.#node.ports.probe.cruel('single-pages');
   }
 
-  #add(db: number, { keys, pages }: Granted): void {
+  #add(slot: SlotId, { keys, pages }: Granted): void {
+    const db = databaseOfSlot(slot);
     for (const acquired of keys) {
       const { key, value, isOmitted } = acquired;
-      this.#keys.set(qualifiedName(db, key), acquired);
+      const qualified = qualifiedName(db, key);
+      if (isOmitted && value?.type === STRING) this.#omitted.set(qualified, { slot, name: key });
+      else this.#omitted.delete(qualified);
+      this.#keys.set(qualified, acquired);
       this.sizeBytes += key.length + (value?.bytes.length ?? 0);
       if (value === undefined || value.type === STRING || isOmitted) continue;
       const id = readCollectionId(value.bytes, 0);
@@ -320,6 +330,8 @@ export class AcquiredRecords implements WriteSetSource {
       if (this.isTrial) throw RECORDS_MISSING;
       this.#missingIn(this.slotAt(key.bucket, key.position)).omittedKey = name;
       this.missingCount += 1;
+      if (this.#hasMissedValue && !this.#isForScript) this.#readAheadOmitted();
+      this.#hasMissedValue = true;
       throw RECORDS_MISSING;
     }
     if (into.needsValue && !this.isTrial && !this.#usedValues.has(acquired)) {
@@ -327,6 +339,20 @@ export class AcquiredRecords implements WriteSetSource {
       this.#useBytes(value.bytes.length);
     }
     return into.show({ type: value.type, expiresAtMs: value.expiresAtMs, value: value.bytes });
+  }
+
+  /** A command such as MGET would otherwise need a round trip, and another run, for each omitted value. */
+  #readAheadOmitted(): void {
+    if (this.sizeBytes > MAX_TRANSACTION_BYTES) return;
+    let largeCount = 1;
+    for (const { slot, name } of this.#omitted.values()) {
+      const missing = this.#missingIn(slot);
+      // A small value that did not fit into an earlier grant arrives when its key is acquired again.
+      missing.keys.add(name);
+      if (missing.omittedKey !== undefined || largeCount === MAX_LARGE_VALUES_PER_FETCH) continue;
+      missing.omittedKey = name;
+      largeCount += 1;
+    }
   }
 
   stampOf(key: EngineKey): number {

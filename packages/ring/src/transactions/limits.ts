@@ -36,6 +36,6 @@ export const DEADLINE_MS = { short: 3000, long: 60_000 } as const;
 export const CHECK_INTERVAL_MS = 50;
 
 export function limitExceeded(advice: Advice, db: number, what: string): Refusal {
-  const remedy = `keep its keys in one database, and give them the same hash tag or use ${advice.unshard(db)}`;
+  const remedy = `send less per command or transaction, or keep its keys in one database and give them the same hash tag or use ${advice.unshard(db)}`;
   return new Refusal('value-too-long', `a command across slots may ${what}: ${remedy}; nothing was written`);
 }

@@ -14,6 +14,7 @@
  * 7. If a command needs several slices of steps, the short deadline is extended by twice the time that it took to reach
  *    its furthest step, which allows for one more attempt. An attempt that gets no further does not extend it.
  * 8. A final reply may wait for its turn on a watched key. The command then holds nothing, and can no longer fail.
+ * 9. Nothing is prepared before the ring allows transactions. A read stores nothing, so it does not wait for that.
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
@@ -138,7 +139,7 @@ export class PrimaryRun {
   async run(): Promise<void> {
     const { counts, node, open, watchTurns } = this.#deps;
     if (this.#command.watchedKey !== undefined) watchTurns.onArrival(this.#command.watchedKey);
-    if (this.#pendingFormat !== undefined) await this.#awaitUpgrade();
+    if (this.request.writes && this.#pendingFormat !== undefined) await this.#awaitUpgrade();
     while (!this.#hasEnded) {
       if (this.#ticket.state !== 'admitted') {
         const turn = this.#enterAdmission();
@@ -163,7 +164,7 @@ export class PrimaryRun {
       counts.conflicts += 1;
       node.ports.probe.reached('transaction: restarted');
       // If this node leads all the slots, an attempt may need no I/O, and would otherwise never yield the turn.
-      await sleep(node.ports.clock, 1);
+      await sleep(node.ports.clock, this.#pendingFormat === undefined ? 1 : CHECK_INTERVAL_MS);
       await this.#awaitLayoutChange(transaction.participants);
     }
   }
@@ -396,6 +397,11 @@ export class PrimaryRun {
       counts.readOnly += 1;
       admission.succeed(this.#ticket, node.ports.clock.monotonicMs());
       return this.#answerAfter(hasLost && watchedKey !== undefined ? watchTurns.onLoss(watchedKey) : undefined, reply);
+    }
+    if (this.#pendingFormat !== undefined) {
+      // A read has found an expired key. The next attempt can delete it, or finds that its leader has done so.
+      void this.#pendingFormat.attemptIfPossible();
+      throw TRANSACTION_ABORTED;
     }
     this.#requireOwnLock(transaction);
     let writtenBytes = 0;

@@ -52,7 +52,7 @@ export class SimMemberRespServer {
         listed: [],
         placeOf,
         keyScope,
-        multiOverSlots: settings.multiOverSlots ?? 'each',
+        multiOverSlots: settings.multiOverSlots,
         scanScope,
       },
     });
