@@ -43,7 +43,7 @@ const options = await parseCommandLine({
     ),
     clients: optionalFlag(
       '--clients <n>',
-      'clients per load, half at strict, half at quorum; 16 by default, and 8 for transfers',
+      'clients per load, half at strict, half at sloppy; 16 by default, and 8 for transfers',
       integer(2),
     ),
     think: optionalFlag(

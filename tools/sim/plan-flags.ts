@@ -9,6 +9,7 @@ import {
   shouldSeedTrack,
   shouldSeedFollowFeeds,
   shouldSeedListRanges,
+  shouldSeedUseDefaults,
   shouldSeedWatch,
   TRAFFIC_PATTERNS,
 } from '@torc/sim/cluster/plan-generator';
@@ -22,6 +23,7 @@ export const PLAN_FLAGS = {
     integer(0),
   ),
   changes: optionalFlag('--changes <n>', 'membership changes per run (default: up to 0.4 per fault)', integer(0)),
+  defaults: booleanFlag('--defaults', 'let the main clients of every run name no level (default: in one of seven)'),
   eviction: booleanFlag('--eviction', 'add clients that overfill a cache to every run (default: to one of three)'),
   flushes: booleanFlag('--flushes', 'add clients that flush a database to every run (default: one of 24)'),
   groups: booleanFlag('--groups', 'use 64 partitions, so that membership changes form replica groups'),
@@ -48,6 +50,7 @@ export function planOptions(seed: number, flags: Values<typeof PLAN_FLAGS>): Par
   const { faults, changes, eviction, flushes, layouts, pace, replicas, tracking, transactions, watches } = flags;
   return {
     seed,
+    usesDefaults: flags.defaults || shouldSeedUseDefaults(seed),
     hasEviction: eviction || shouldSeedEvict(seed),
     changesLayout: layouts || shouldSeedChangeShardingLayout(seed),
     changesReplicas: replicas || shouldSeedChangeReplicas(seed),

@@ -7,7 +7,7 @@
  */
 
 /** A name's index is its code in peer messages, so add new names at the end and never reorder them. */
-export const NAMED_LEVELS = [
+const ENCODED_LEVELS = [
   'one',
   'two',
   'three',
@@ -18,6 +18,8 @@ export const NAMED_LEVELS = [
   'local_quorum',
   'each_quorum',
 ] as const;
+
+export const NAMED_LEVELS: readonly [...typeof ENCODED_LEVELS, 'sloppy'] = [...ENCODED_LEVELS, 'sloppy'];
 
 export type NamedLevel = (typeof NAMED_LEVELS)[number];
 
@@ -32,7 +34,7 @@ export class LevelError extends Error {
 }
 
 const SESSION = 'session';
-/** In an encoded level, this bit marks a replica count. Without it, the byte is an index into `NAMED_LEVELS`. */
+/** In an encoded level, this bit marks a replica count. Without it, the byte is an index into `ENCODED_LEVELS`. */
 const NUMERIC = 0x80;
 
 /** Parses a level such as `quorum`, `LOCAL_ONE` or `2`. Throws a `LevelError` if it is invalid. */
@@ -63,6 +65,16 @@ export function minReplicasFor(level: Level): number {
   return level === 'three' ? 3 : level === 'two' ? 2 : 1;
 }
 
+/** Whether reads and blind writes at this level may be served without a leader, in a ring of some shape. */
+export function mayRunWithoutLeader(level: Level): boolean {
+  return level === 'sloppy' || level === 'one' || level === 1 || level === 'local_one' || level === 'local_quorum';
+}
+
+/** `sloppy` differs from `quorum` only in what the coordinator does if it cannot reach the leader. */
+export function levelAtLeader(level: Level): Exclude<Level, 'sloppy'> {
+  return level === 'sloppy' ? 'quorum' : level;
+}
+
 /**
  * Returns a level with the guarantees of all `levels`: one of them if possible, otherwise `strict` or `all`. For
  * example, `three` needs more replicas than `strict`, but only `strict` confirms the leader, so they give `all`.
@@ -75,19 +87,20 @@ export function strongestLevel(levels: readonly Level[]): Level {
 function includes(level: Level, other: Level): boolean {
   if (level === other || level === 'all' || other === 'one' || other === 1) return true;
   if (other === 'local_one') return level !== 'one' && level !== 1;
-  const needsLeader = level === 'strict' || level === 'each_quorum' || minReplicasFor(level) > 1;
-  if (other === 'quorum' || other === 'local_quorum' || minReplicasFor(other) === 2) return needsLeader;
+  if (other === 'quorum' || mayRunWithoutLeader(other)) return !mayRunWithoutLeader(level);
+  if (minReplicasFor(other) === 2) return level !== 'quorum' && !mayRunWithoutLeader(level);
   return minReplicasFor(other) > 2 && minReplicasFor(level) >= minReplicasFor(other);
 }
 
-/** Encodes a level as one byte for peer messages. */
+/** Encodes the level that a leader must apply as one byte, for peer messages. */
 export function encodeLevel(level: Level): number {
-  return typeof level === 'number' ? NUMERIC | level : NAMED_LEVELS.indexOf(level);
+  const applied = levelAtLeader(level);
+  return typeof applied === 'number' ? NUMERIC | applied : ENCODED_LEVELS.indexOf(applied);
 }
 
-/** The inverse of `encodeLevel`. Returns `undefined` for an invalid byte. */
+/** Reads the result of `encodeLevel`. Returns `undefined` for an invalid byte. */
 export function decodeLevel(byte: number): Level | undefined {
-  if (byte < NUMERIC) return NAMED_LEVELS[byte];
+  if (byte < NUMERIC) return ENCODED_LEVELS[byte];
   const count = byte - NUMERIC;
   return count >= 1 && count <= MAX_REPLICAS ? count : undefined;
 }

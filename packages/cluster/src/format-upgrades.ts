@@ -12,6 +12,7 @@ import type { GossipedMemberStatus } from './gossip/messages.ts';
 import { pendingShardingLayoutSwitchOf } from './layout/change-state.ts';
 import { needsReplicaVotes, usesReplicaVotes, withReplicaVotes } from './quorum/replica-votes-label.ts';
 import { allowsTransactions, withTransactions } from './transactions/topology-format.ts';
+import { labelOf, withLabel } from './topology/labels.ts';
 import { MIN_FORMAT_FOR_FEEDS, MIN_FORMAT_FOR_REPLICA_MOVES, type Topology } from './topology/topology.ts';
 
 export interface FormatUpgrade {
@@ -29,7 +30,9 @@ export interface FormatUpgrade {
   readonly when: 'first-use' | ((topology: Topology, down: ReadonlySet<number>) => boolean);
 }
 
-export type FormatName = 'collections' | 'transactions' | 'feeds' | 'ring-votes';
+export type FormatName = 'collections' | 'transactions' | 'feeds' | 'sloppy' | 'ring-votes';
+
+const LEVELS_LABEL = 'levels-version';
 
 export const FORMAT_UPGRADES: Readonly<Record<FormatName, FormatUpgrade>> = {
   collections: {
@@ -51,6 +54,13 @@ export const FORMAT_UPGRADES: Readonly<Record<FormatName, FormatUpgrade>> = {
     isSupportedBy: allowsFeeds,
     isIn: allowsFeeds,
     addTo: (topology) => ({ ...withTransactions(topology), formatNumber: MIN_FORMAT_FOR_FEEDS }),
+    when: 'first-use',
+  },
+  // The level `sloppy` in the databases' default levels.
+  sloppy: {
+    minProtocol: 7,
+    isIn: (topology) => labelOf(topology, LEVELS_LABEL) !== undefined,
+    addTo: (topology) => withLabel(topology, LEVELS_LABEL, '2'),
     when: 'first-use',
   },
   'ring-votes': {

@@ -298,14 +298,6 @@ export class RingApi {
     return rollingRestartStatus(held, actors, quiescedMembersOf(this.#member.ring.topology, this.#clock.wallMs()));
   }
 
-  /**
-   * Whether a partition stays available without a majority. Reads are then served from possibly stale replicas, and
-   * writes that do not depend on the stored value are kept as hints.
-   */
-  get servesWithoutMajority(): boolean {
-    return this.#member.router.withoutMajority === 'serve';
-  }
-
   /** Resolves to false only if every member confirms that it holds no hints. */
   async mayHaveHints(): Promise<boolean> {
     const reports = await this.#member.databases.collect();

@@ -17,8 +17,8 @@ export interface NodeOptions {
   readonly eventClasses?: number;
   /** The flags `--maxmemory` and `--maxmemory-policy`. Default: the stored settings stay as they are. */
   readonly maxmemory?: BudgetFlags | undefined;
-  /** The flags `--read-level` and `--write-level`. Default: `quorum`. */
-  readonly levels?: Levels | undefined;
+  /** The levels that this node's flags choose. Default: `quorum`, or `sloppy` in a database with siblings. */
+  readonly levels?: Partial<Levels> | undefined;
   /** Stops the expiry clock at this time, which must be above 0. A node that replays old commands uses it. */
   readonly frozenExpiryClockMs?: number;
   /** The page sizes of collections. Default: `DEFAULT_TREE_SIZE_LIMITS`. Tests use tiny pages. */

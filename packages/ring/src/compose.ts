@@ -53,7 +53,7 @@ import { CrossNodePubSubRelay } from './pubsub/cross-node-pubsub-relay.ts';
 import { ReplicationHost } from './replication/replication-host.ts';
 import { markIfOldShardingLayoutKeysRemain } from './replication/stray-keys.ts';
 import { TombstoneHorizon } from './replication/tombstone-horizon.ts';
-import type { NoMajorityPolicy, CommandRunner } from './request.ts';
+import type { CommandRunner } from './request.ts';
 import type { RingOptions, RingParts } from './ring-parts.ts';
 import { BlockingWaitRelay } from './routing/blocking-wait-relay.ts';
 import { LeaderWriteScope } from './routing/leader-write-scope.ts';
@@ -102,7 +102,7 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
   const leaders: ReplicationHost = replicationOf(opened, membership);
   const slowMembers = slowMembersOf(local, membership, () => gossip);
   const affinity = new LeaderToClientAffinity({ clock, ring, leaderPlacement, slowMembers });
-  const router = routerOf(opened, membership, { leaders, affinity }, hintPolicy, options.withoutMajority);
+  const router = routerOf(opened, membership, { leaders, affinity }, hintPolicy);
   const gossiped = { ring, peers, leaders, router, slowMembers };
   const { gossip, horizon } = gossipOf(opened, gossiped, hintPolicy, options.release);
   const { uses, levels, users, functions } = exchangesOf(opened, { ring, peers }, options);
@@ -280,7 +280,6 @@ function routerOf(
   { ring, peers, deadlines, recoveryStatus }: MembershipParts,
   { leaders, affinity }: Pick<RingParts, 'leaders' | 'affinity'>,
   policy: HintPolicy,
-  withoutMajority: NoMajorityPolicy = 'serve',
 ): Router {
   return new Router({
     node: parts,
@@ -291,7 +290,6 @@ function routerOf(
     leaders,
     affinity,
     bootId,
-    withoutMajority,
     policy,
   });
 }

@@ -19,13 +19,6 @@ export { LEADER_PLACEMENT_POLICIES, type LeaderPlacementPolicy } from '@torc/clu
 export type { RequestId } from '@torc/cluster/replication/messages';
 
 /**
- * The policies for when no majority is reachable: serve reads and blind writes at level `quorum` from the reachable
- * replicas and hints, or refuse them.
- */
-export const NO_MAJORITY_POLICIES = ['serve', 'refuse'] as const;
-export type NoMajorityPolicy = (typeof NO_MAJORITY_POLICIES)[number];
-
-/**
  * - `command`: all keys are in the partition to which the request is routed.
  * - `cross-slot`: only the first key need be. Its leader runs a transaction (`docs/internals/transactions.md`).
  * - `transaction-step`: a message of such a transaction. It waits for no hint and no other request.

@@ -22,7 +22,7 @@ import { PeerDashboardReports } from './peers/peer-dashboard-reports.ts';
 import { Peers } from './peers/peers.ts';
 import { ReplicationHost } from './replication/replication-host.ts';
 import { TombstoneHorizon } from './replication/tombstone-horizon.ts';
-import type { LeaderPlacementPolicy, NoMajorityPolicy, CommandRunner } from './request.ts';
+import type { LeaderPlacementPolicy, CommandRunner } from './request.ts';
 import { Router } from './routing/router.ts';
 import { ScriptBroadcast } from './routing/script-broadcast.ts';
 import type { RingFeeds } from './feed/ring-feeds.ts';
@@ -44,7 +44,6 @@ export interface RingOptions {
   /** The version of the program, for gossip. */
   readonly release?: string;
   readonly hintPolicy?: HintPolicy | undefined;
-  readonly withoutMajority?: NoMajorityPolicy | undefined;
   readonly leaderPlacement?: LeaderPlacementPolicy | undefined;
   /** Partitions are split while there are fewer than this for each member. Default and maximum: 16. */
   readonly partitionsPerMember?: number | undefined;

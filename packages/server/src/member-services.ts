@@ -115,12 +115,12 @@ export function applyServeOptionsToMembership(
   options: ServeOptions,
   parts: Pick<JoinRingOptions, 'users' | 'functions' | 'diskListener'>,
 ): JoinRingOptions {
-  const { withoutMajority, spareAfterMs, version: release } = options;
+  const { spareAfterMs, version: release } = options;
   // With `keyScope` set to `node`, a key scan on one node returns only the slots that CLUSTER SLOTS assigns to that
   // node as master. Clients scan all masters and combine the results. For this to work, the master of a slot must be
   // the actual leader of the slot's partition. The leader placement policy `spread` is forced for that reason.
   const leaderPlacement = options.keyScope === 'node' ? 'spread' : options.leaderPlacement;
-  const policies = { withoutMajority, leaderPlacement, spareAfterMs, hintPolicy: hintPolicyOf(options) };
+  const policies = { leaderPlacement, spareAfterMs, hintPolicy: hintPolicyOf(options) };
   return { ...enrolled, ...policies, ...parts, release, hasReports: true };
 }
 

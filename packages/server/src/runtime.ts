@@ -34,7 +34,7 @@ import { DirectoryLockLostError } from './directory/directory-lock-guard.ts';
 import { StallRecorder } from './stalls/stall-recorder.ts';
 import { SystemThreadMonitor } from './stalls/thread-monitor.ts';
 import { workerModuleUrl } from './worker-modules.ts';
-import type { LevelFlags } from './settings/level-flags.ts';
+import { type LevelFlags, levelsOfFlags } from './settings/level-flags.ts';
 
 export interface NodeRuntimeOptions extends LevelFlags {
   readonly dataDirectory: string;
@@ -226,10 +226,9 @@ function nodeOptions({
   eventClasses = 0,
   maxmemoryBytes,
   maxmemoryPolicy,
-  readLevel = 'quorum',
-  writeLevel = 'quorum',
   treeSizes,
   advice = DEFAULT_NODE_OPTIONS.advice,
+  ...levelFlags
 }: NodeRuntimeOptions): NodeOptions {
   const { limits } = DEFAULT_NODE_OPTIONS;
   const maxmemory = { maxBytes: maxmemoryBytes, policy: maxmemoryPolicy };
@@ -239,7 +238,7 @@ function nodeOptions({
     engine: { ...DEFAULT_NODE_OPTIONS.engine, compactionThreads, ...engine, salvage },
     limits: { ...limits, valueBytes: Math.min(maxValueBytes ?? limits.valueBytes, MAX_VALUE_BYTES) },
     eventClasses,
-    levels: { read: readLevel, write: writeLevel },
+    levels: levelsOfFlags(levelFlags),
     advice,
     ...((maxmemoryBytes ?? maxmemoryPolicy) !== undefined && { maxmemory }),
     ...(treeSizes && { treeSizes }),

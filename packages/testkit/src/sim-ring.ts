@@ -47,7 +47,7 @@ export interface SimRingOptions
     Partial<Pick<SimCoverageAndFaultProbeOptions, 'always' | 'cruelty' | 'planted'>>,
     Pick<ClusterWorldOptions, 'engineScale' | 'hintPolicy' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'>,
     Pick<SimServerSettings, 'clientScope' | 'keyScope' | 'multiOverSlots' | 'sentinelMinority'>,
-    Pick<NonNullable<MemberOverrides['membership']>, 'hasReports' | 'leaderPlacement' | 'withoutMajority'>,
+    Pick<NonNullable<MemberOverrides['membership']>, 'hasReports' | 'leaderPlacement'>,
     Pick<MemberOverrides, 'wrapTransport'>,
     Partial<Pick<NodeOptions, 'levels' | 'limits' | 'treeSizes' | 'workMemory'>> {
   readonly seed?: number | string;
@@ -280,7 +280,6 @@ function overridesOf(options: SimRingOptions): MemberOverrides {
     multiOverSlots,
     sentinelMinority,
     leaderPlacement,
-    withoutMajority,
     partitionsPerMember,
     wrapTransport,
   } = options;
@@ -292,7 +291,6 @@ function overridesOf(options: SimRingOptions): MemberOverrides {
   const membership = {
     repairsVoters: options.voters === undefined,
     leaderPlacement,
-    withoutMajority,
     hasReports: options.hasReports === true,
   };
   if (options.isStressed === true) return { node, membership, server, wrapTransport };

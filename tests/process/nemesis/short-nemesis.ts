@@ -32,8 +32,8 @@ export function testShortNemesis(ring: Pick<NemesisOptions, 'layout' | 'nodes' |
     assert.ok(report.isSound, `TORC_SEED=${SEED}\n${lines}\n${report.evidence.join('\n')}`);
     const struck = Object.values(report.faults).reduce((sum, count) => sum + count.struck, 0);
     assert.ok(struck >= 4, `only ${struck} times was a node in trouble`);
-    const { strict, quorum } = report.acknowledged;
-    assert.ok(strict > 40 && quorum > 40, `no load: ${strict} and ${quorum} writes were acknowledged`);
+    const { strict, sloppy } = report.acknowledged;
+    assert.ok(strict > 40 && sloppy > 40, `no load: ${strict} and ${sloppy} writes were acknowledged`);
     for (const name of ['INCR', 'SET NX', 'APPEND', 'GETDEL', 'MULTI']) {
       assert.ok((report.ordered.answered[name] ?? 0) >= 10, `hardly any ${name} was answered\n${lines}`);
     }

@@ -64,7 +64,7 @@ test('a tagged listing shows the writes of its own transaction', async () => {
 });
 
 test('a tagged listing needs no other partition', async () => {
-  const [ring] = await start({ nodes: 5, unsharded: [], withoutMajority: 'refuse' });
+  const [ring] = await start({ nodes: 5, unsharded: [] });
   const replicas = ring.replicas('user:{7}:0').slice(0, 2);
   for (const { id } of ring.world.members) if (!replicas.includes(id)) await ring.stopNode(id);
   await ring.world.pass(3000);

@@ -12,10 +12,10 @@ const page = readFileSync(new URL('../../../docs/using/locks-and-counters.md', i
 /** The rows of the page's table: the level of the `DEL`, its reply, and what becomes of the lock. */
 const rows = [...page.matchAll(/^\| `(\w+)`[^|]* \| `(0|UNAVAILABLE)` \| (deleted|kept) \|$/gm)];
 
-test('the documentation lists the outcome of releasing a lock on an isolated node at ONE, QUORUM and STRICT', () => {
+test('the documentation lists the outcome of releasing a lock on an isolated node at three levels', () => {
   assert.deepEqual(
     rows.map(([, level]) => level),
-    ['one', 'quorum', 'strict'],
+    ['quorum', 'sloppy', 'one'],
   );
 });
 

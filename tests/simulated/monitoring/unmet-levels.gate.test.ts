@@ -5,14 +5,23 @@ import type { Level } from '@torc/base/consistency-level';
 import { ringStatus } from '@torc/control/status/ring-status';
 import { SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
 
-const LEVELS: readonly Level[] = ['one', 2, 'three', 'quorum', 'strict', 'all', 'local_quorum', 'each_quorum'];
+const LEVELS: readonly Level[] = [
+  'one',
+  2,
+  'three',
+  'sloppy',
+  'quorum',
+  'strict',
+  'all',
+  'local_quorum',
+  'each_quorum',
+];
 
 const TWO_DCS = ['a', 'a', 'b'].map((dc, at) => ({ id: `n${at + 1}`, host: `n${at + 1}`, rack: 'r', dc, weight: 100 }));
 
 const CASES: Readonly<Record<string, readonly [SimRingOptions, string[]]>> = {
   'N = 3, one down': [{}, ['n3']],
   'N = 3, two down': [{}, ['n2', 'n3']],
-  'N = 3, two down, --without-majority refuse': [{ withoutMajority: 'refuse' }, ['n2', 'n3']],
   'N = 2, none down': [{ nodes: 2, replicaCount: 2 }, []],
   'N = 2, one down': [{ nodes: 2, replicaCount: 2 }, ['n2']],
   'the other data centre is down': [{ members: TWO_DCS }, ['n3']],

@@ -85,12 +85,12 @@ test('with two of four nodes down, cluster_slots_ok counts only slots that still
   }
 });
 
-for (const [withoutMajority, reply, state] of [
-  ['serve', /^OK/, 'ok'],
-  ['refuse', /^-UNAVAILABLE/, 'fail'],
+for (const [write, reply, state] of [
+  ['sloppy', /^OK/, 'ok'],
+  ['quorum', /^-UNAVAILABLE/, 'fail'],
 ] as const) {
-  test(`without a majority and with --without-majority ${withoutMajority}, cluster_state is ${state}`, async () => {
-    const ring = await SimRing.start({ ...ONE_PARTITION, withoutMajority });
+  test(`without a majority and at the level ${write}, cluster_state is ${state}`, async () => {
+    const ring = await SimRing.start({ ...ONE_PARTITION, levels: { write } });
     ring.sim('n2').crash('process');
     ring.sim('n3').crash('process');
     await ring.world.pass(DETECTION_MS);

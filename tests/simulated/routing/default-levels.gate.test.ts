@@ -3,10 +3,7 @@ import { test } from 'node:test';
 import { expectReplies, FAILOVER_MS, startRing } from './default-levels.ts';
 
 test('the order of precedence of levels is call, connection, database, node', async () => {
-  const ring = await startRing(
-    { levels: { read: 'one', write: 'one' }, withoutMajority: 'refuse' },
-    '1 READ strict WRITE strict',
-  );
+  const ring = await startRing({ levels: { read: 'one', write: 'one' } }, '1 READ strict WRITE strict');
   const [majority, minority] = [ring.pipeline('n1'), ring.pipeline('n3')];
   await expectReplies(majority, ['SELECT 1; SET lock held NX', 'OK'], ['WAIT 2 1000', '2']);
   const cut = ring.cutOff('n3');

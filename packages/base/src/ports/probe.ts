@@ -200,6 +200,7 @@ export const PLANTED_BUGS = [
   'backup-trusts-pause',
   'watch-forgets-purged-tombstone',
   'watched-read-from-replica',
+  'sloppy-by-default',
   'exec-trusts-leaderless-read',
   'range-ignores-holes',
   'names-omit-tombstones',

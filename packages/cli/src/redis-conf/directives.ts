@@ -178,7 +178,7 @@ const REFUSED: readonly RefusedRow[] = [
   ),
   refused(
     'min-replicas-to-write min-slaves-to-write',
-    'use a ring with `--without-majority refuse`, where a write needs a majority of its replicas',
+    'use a ring, where a write needs a majority of its replicas',
     only('0'),
   ),
   refused('loadmodule', 'Torc loads no modules: remove it if your clients do not use the commands of the module'),

@@ -5,6 +5,7 @@
  */
 import { existsSync } from 'node:fs';
 import { LOG_FORMATS, LOG_LEVELS } from '@torc/server/log/logger';
+import { NO_MAJORITY_POLICIES } from '@torc/server/settings/level-flags';
 import { defaultCompactionThreads, defaultMemtableBytes } from '@torc/server/process/memory-limit';
 import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { parseAdvertisedAddress } from '@torc/server/settings/node-address';
@@ -15,7 +16,6 @@ import {
   LEADER_PLACEMENT_POLICIES,
   CROSS_SLOT_TRANSACTION_MODES,
   SLOT_REDIRECT_MODES,
-  NO_MAJORITY_POLICIES,
 } from '@torc/server/admin/server-ring-access';
 import {
   DEFAULT_CONNECTION_RATE,
@@ -261,12 +261,14 @@ export const START_SETTINGS: readonly SettingGroup[] = [
       ...RING_MEMBER_SETTINGS,
       levelSetting('read'),
       levelSetting('write'),
-      choiceSetting(
-        'without-majority',
-        'how simple reads and writes (such as GET and SET) at level quorum are handled while a majority of replicas is unreachable; with "serve", reads use any reachable replica and writes are stored as hints',
-        'serve',
-        NO_MAJORITY_POLICIES,
-        mapSettingToServerOption('withoutMajority'),
+      withImplicitDefault(
+        choiceSetting(
+          'without-majority',
+          'what happens to commands such as GET and SET while no majority of their replicas is reachable; "serve" changes the default of --read-level and --write-level to sloppy, at which reads may be stale and writes are stored as hints',
+          'refuse',
+          NO_MAJORITY_POLICIES,
+          mapSettingToServerOption('withoutMajority'),
+        ),
       ),
       sizeSetting(
         'hint-bytes',
@@ -491,10 +493,14 @@ function eventClasses(letters: string): StartOptions {
 }
 
 function levelSetting(access: 'read' | 'write'): Setting {
-  const about = `consistency level of ${access}s through this node, as a name or a number of replicas, unless the call, the connection or the database has one`;
+  const about = `consistency level of ${access}s through this node, as a name or a number of replicas, unless the call, the connection or the database has one; a database with siblings defaults to sloppy`;
   const into = mapSettingToServerOption(`${access}Level`);
   const read = (text: string): StartOptions => into(parseLevel(text.toLowerCase()));
-  return { ...textSetting(`${access}-level`, 'level', about, 'quorum', read), tomlType: 'number' };
+  return {
+    ...textSetting(`${access}-level`, 'level', about, 'quorum', read),
+    tomlType: 'number',
+    hasImplicitDefault: true,
+  };
 }
 
 function parseKeyIndex(text: string): KeyIndexSetting {

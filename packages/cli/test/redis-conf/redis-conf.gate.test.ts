@@ -162,7 +162,7 @@ describe('an error names the place, and never shows a password', () => {
     ['loadmodule rejson.so', /loadmodule is not supported/],
     ['cluster-enabled yes', /cannot be part of a Redis Cluster/],
     ['databases 17', /Torc has 16 databases/],
-    ['min-replicas-to-write 1', /--without-majority refuse/],
+    ['min-replicas-to-write 1', /a write needs a majority/],
     ['tls-key-file-pass secret', /decrypt the key/],
     ['unixsocketgroup wheel', /set-group-ID/],
     ['x\n'.repeat(100), /line 20: unknown directive x[^\n]*\nand 80 more$/],

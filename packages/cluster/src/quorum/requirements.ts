@@ -60,8 +60,8 @@ export function quorumRequirementsOf(
   const majority = majorityOf(nodes);
   const led: QuorumRequirements = { beyond: [], disks: majority.count, leaderless: undefined };
   const nodesIn = (place: string): number[] => replicas.filter((one) => one.dc === place).map(({ node }) => node);
-  if (level === 'strict') return led;
-  if (level === 'quorum') return { ...led, leaderless: { ...majority, isSloppy: true, isFallback: true } };
+  if (level === 'quorum' || level === 'strict') return led;
+  if (level === 'sloppy') return { ...led, leaderless: { ...majority, isSloppy: true, isFallback: true } };
   if (level === 'each_quorum') {
     const beyond = [...new Set(replicas.map((one) => one.dc))].map((place) => majorityOf(nodesIn(place)));
     return beyond.length < 2 ? led : { ...led, beyond, disks: beyond.reduce((sum, { count }) => sum + count, 0) };

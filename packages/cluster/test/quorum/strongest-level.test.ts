@@ -33,8 +33,10 @@ test('the combination is one of the levels, unless none includes the others', ()
     ['one', 'quorum'],
     ['two', 'strict'],
     [4, 'three'],
-    ['quorum', 'local_quorum'],
+    ['sloppy', 'quorum'],
+    ['local_quorum', 'quorum'],
+    ['sloppy', 'local_quorum'],
     ['strict', 3],
   ];
-  assert.deepEqual(cases.map(strongestLevel), ['one', 'quorum', 'strict', 4, 'strict', 'all']);
+  assert.deepEqual(cases.map(strongestLevel), ['one', 'quorum', 'strict', 4, 'quorum', 'quorum', 'strict', 'all']);
 });

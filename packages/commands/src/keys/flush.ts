@@ -2,9 +2,10 @@
  * FLUSHDB and FLUSHALL (`docs/internals/flushes.md`). A standalone node, or the leader of an unsharded database,
  * flushes it alone. For a sharded database, the client's node sends one request to each partition.
  */
+import { levelAtLeader, mayRunWithoutLeader } from '@torc/base/consistency-level';
 import { stripNothingWasWrittenClause, Refusal } from '@torc/base/errors';
 import { CLIENT_DEPARTED, type RequestOutcome } from '@torc/ring/request';
-import type { Level, RejectedOutcome } from '@torc/control/ring-api';
+import type { RejectedOutcome } from '@torc/control/ring-api';
 import { SMALL_FLUSH } from '@torc/node/store/database-flush';
 import { flushCutoffKeys } from '@torc/node/store/flush-cutoffs';
 import { KeyConflict } from '@torc/node/store/slot-locks';
@@ -73,9 +74,6 @@ const flushall: CommandTableRow = {
 
 /** The number of databases that are flushed concurrently. Most are empty, so their cost is only network round trips. */
 const BUCKETS_AT_ONCE = 4;
-
-/** The levels at which a delete can become a hint. */
-const HINTING_LEVELS: readonly Level[] = [1, 'one', 'local_one', 'local_quorum', 'quorum'];
 
 const INCOMPLETE = 'some keys may not have been deleted: flush again';
 
@@ -168,7 +166,7 @@ function flushesWithoutLeaders({ node }: Call): boolean {
 async function dropOlderHints(call: Call, ringHost: RingAccess, db: number): Promise<string | undefined> {
   const departed = departureErrorOf(call);
   if (departed !== undefined) return departed;
-  const level = HINTING_LEVELS.includes(writeLevelIn(call, db)) ? 'strict' : undefined;
+  const level = mayRunWithoutLeader(writeLevelIn(call, db)) ? 'strict' : undefined;
   const problem = await deleteViaLeaders(call, ringHost, db, flushCutoffKeys(), level);
   if (problem?.startsWith('UNAVAILABLE') !== true) return problem;
   return `${stripNothingWasWrittenClause(problem)}; a flush needs the leaders of all partitions, at any level`;
@@ -176,7 +174,7 @@ async function dropOlderHints(call: Call, ringHost: RingAccess, db: number): Pro
 
 /** Resolves to an error reply if some keys may remain. */
 async function flushBucket(call: Call, ringHost: RingAccess, db: number): Promise<string | undefined> {
-  const level = writeLevelIn(call, db);
+  const level = levelAtLeader(writeLevelIn(call, db));
   // The leader's deletes belong to no request, so it cannot apply other consistency levels to them.
   const needsMajority = level === 'quorum' || level === 'strict';
   const reply = needsMajority ? await runAtDatabaseLeader(call, ringHost, db, 'FLUSHDB') : undefined;

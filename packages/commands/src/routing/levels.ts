@@ -3,9 +3,8 @@
  * this node. Between WATCH and EXEC, the level of a read is raised so that it goes to the leader
  * (`../transactions/watch.ts`).
  */
-import { strongestLevel } from '@torc/base/consistency-level';
 import type { LevelsChange } from '@torc/node/levels/default-levels';
-import { type Level, LevelError, parseLevel } from '@torc/base/consistency-level';
+import { type Level, levelAtLeader, LevelError, parseLevel, strongestLevel } from '@torc/base/consistency-level';
 import { optionValueIndex, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
@@ -62,10 +61,10 @@ export function blockingReadLevelIn({ node, session }: Client, db: number): Leve
   return session.readLevel === 'strict' || session.readLevel === 'all' ? session.readLevel : 'quorum';
 }
 
-/** `local_quorum` cannot become `quorum`, whose fallback may read fewer replicas. */
+/** `local_quorum` cannot become `sloppy`, whose fallback may read fewer replicas. */
 function leaderLevelOf(level: Level): Level {
   if (level === 'local_quorum') return 'strict';
-  return isLevelOfOneNode(level) ? 'quorum' : level;
+  return isLevelOfOneNode(level) ? 'sloppy' : level;
 }
 
 export function isLevelOfOneNode(level: Level): boolean {
@@ -83,16 +82,17 @@ export function explicitConsistencyLevelOf(call: Call, { optionsAt }: Pick<Comma
 }
 
 /**
- * Returns the consistency level for a read of one key. READONLY lowers `quorum` to `one`, unless the slot map names
- * this node as the key's master. The exception exists because some clients send READONLY on every connection and still
- * expect current values from a master.
+ * Returns the consistency level for a read of one key. READONLY lowers `quorum` and `sloppy` to `one`, unless the slot
+ * map names this node as the key's master. The exception exists because some clients send READONLY on every connection
+ * and still expect current values from a master.
  */
 export function readConsistencyLevelFor(call: Call, command: Command, position: number): Level {
   const { session } = call;
   const readLevel = readLevelIn(call, call.db);
   if (command.onLeaderReply !== undefined || readsAtLeader(call)) return leaderLevelOf(readLevel);
   if (!session.readsFromReplica || session.readLevel !== undefined || call.ringHost === undefined) return readLevel;
-  return readLevel !== 'quorum' || isAdvertisedMasterOfPosition(call.ringHost, call.db, position) ? readLevel : 'one';
+  if (levelAtLeader(readLevel) !== 'quorum') return readLevel;
+  return isAdvertisedMasterOfPosition(call.ringHost, call.db, position) ? readLevel : 'one';
 }
 
 /** Parses an optional `LEVEL level` between `arg` and `count`. Default: the call's read level. */

@@ -66,9 +66,8 @@ export class ReplicaReads {
 }
 
 /** Records a report for eviction. The follower has already counted the hits and misses. */
-export function recordReplicaReads({ args, db, keyspace, node, reply }: Call): void {
-  // Without a leader, the report comes back to a follower.
-  for (let at = 0; at < args.count && !keyspace.mayBeStale; at += 1)
+export function recordReplicaReads({ args, db, node, reply }: Call): void {
+  for (let at = 0; at < args.count; at += 1)
     node.evictor.noteRead(db, args.bytes, args.starts[at] as number, args.ends[at] as number);
   reply.ok();
 }

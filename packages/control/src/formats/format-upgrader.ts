@@ -37,7 +37,7 @@ export type FormatUpgraders = Readonly<Record<FormatName, FormatUpgrader>>;
 /** Keeps the store's `pendingFormats` in step with the topology, and proposes each upgrade when it is due. */
 export function beginFormatUpgrades(
   deps: FormatUpgraderDeps,
-  { engine, recordStore }: Pick<NodeParts, 'engine' | 'recordStore'>,
+  { engine, levels, recordStore }: Pick<NodeParts, 'engine' | 'levels' | 'recordStore'>,
 ): FormatUpgraders {
   const { peers, ring } = deps;
   const pending = recordStore.pendingFormats;
@@ -52,8 +52,9 @@ export function beginFormatUpgrades(
     ring.onChange(update);
     peers.handlers.onRound(() => upgrader.round());
   }
-  // A founder may have stored paged strings, flush marks or a feed as a standalone node, which was their first use.
+  // A founder may have written these formats as a standalone node, which was their first use.
   peers.handlers.onRound(() => {
+    if (levels.hasSloppy) void pending.sloppy?.attemptIfPossible();
     if (engine.formatVersion >= FORMAT_VERSION_WITH_FEEDS) void pending.feeds?.attemptIfPossible();
     else if (engine.formatVersion >= FORMAT_VERSION_OF_RELEASE_0_4) void pending.transactions?.attemptIfPossible();
   });

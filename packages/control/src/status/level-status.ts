@@ -30,16 +30,14 @@ type Shortfall = Pick<UnmetLevel, 'unavailable' | 'isImpossible'>;
 interface Coordinator {
   readonly topology: Topology;
   readonly dc: string;
-  readonly servesWithoutMajority: boolean;
   isDown(actor: number): boolean;
 }
 
-export function unmetLevels({ node, peers, ring, router }: RingMember): UnmetLevel[] {
+export function unmetLevels({ node, peers, ring }: RingMember): UnmetLevel[] {
   const { topology } = ring;
   const coordinator: Coordinator = {
     topology,
     dc: ring.self?.dc ?? '',
-    servesWithoutMajority: router.withoutMajority === 'serve',
     isDown: (actor) => actor !== ring.actor && peers.isDown(actor),
   };
   const shortfalls = new Map<string, Shortfall | undefined>();
@@ -89,7 +87,7 @@ function shortfallOf(
   level: Level,
   sets: readonly ReplicaSet[],
 ): Shortfall | undefined {
-  const { topology, servesWithoutMajority } = coordinator;
+  const { topology } = coordinator;
   const dcs = new Map(topology.members.map(({ actor, dc }) => [actor, dc]));
   const missing = new Set<number>();
   for (const set of sets) {
@@ -102,8 +100,7 @@ function shortfallOf(
       .map(({ actor }) => actor);
     // A read asks only the leader, however many replicas its level names.
     const quorums = [majorityOf(all), ...(access === 'write' ? needs.beyond : [])];
-    const { leaderless } = needs;
-    const bypass = leaderless?.isFallback === true && !servesWithoutMajority ? undefined : leaderless;
+    const bypass = needs.leaderless;
     const isMet =
       bypass === undefined
         ? quorums.every((quorum) => isQuorumMet(quorum, up))

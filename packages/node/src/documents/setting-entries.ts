@@ -20,6 +20,8 @@ interface SettingsFormat {
   readonly title: string;
   /** Matches the valid entries: a name, a time and an optional value, separated by spaces. */
   readonly entryLine: RegExp;
+  /** Returns the oldest version of the format that can hold these entries. Default: 1. */
+  readonly versionOf?: (entries: readonly SettingEntry[]) => number;
 }
 
 export function settingsDocumentOf<Name extends string>(
@@ -63,25 +65,27 @@ function isSameEntry(a: SettingEntry, b: SettingEntry): boolean {
 
 function encode(format: SettingsFormat, entries: readonly SettingEntry[]): Uint8Array {
   const lines = entries.map(({ name, atMs, value }) => `${name} ${atMs}${value && ` ${value}`}\n`);
-  return asciiBytes(withChecksum(headerOf(format) + lines.join('')));
+  return asciiBytes(withChecksum(headerOf(format, entries) + lines.join('')));
 }
 
 /** Throws a `CodecError` if the document is damaged, or has an unknown version. */
 function decode<Name extends string>(format: SettingsFormat, bytes: Uint8Array): SettingEntry<Name>[] {
   const text = latin1Text(bytes);
   const body = text.slice(0, text.lastIndexOf('sum '));
-  if (!/^[ -~\n]*$/.test(text) || !body.startsWith(headerOf(format)) || withChecksum(body) !== text)
-    throw new CodecError(`${format.title} have a wrong header or checksum`);
+  if (!/^[ -~\n]*$/.test(text) || withChecksum(body) !== text)
+    throw new CodecError(`${format.title} have a wrong checksum`);
   const lines = body.split('\n').slice(1, -1);
-  return lines.map((line) => {
+  const entries = lines.map((line) => {
     if (!format.entryLine.test(line)) throw new CodecError(`${format.title} have an invalid entry`);
     const [name, atMs, ...words] = line.split(' ');
     return { name: name as Name, atMs: Number(atMs), value: words.join(' ') };
   });
+  if (!body.startsWith(headerOf(format, entries))) throw new CodecError(`${format.title} have a wrong header`);
+  return entries;
 }
 
-function headerOf({ name }: SettingsFormat): string {
-  return `torc ${name} 1\n`;
+function headerOf({ name, versionOf }: SettingsFormat, entries: readonly SettingEntry[]): string {
+  return `torc ${name} ${versionOf?.(entries) ?? 1}\n`;
 }
 
 function compare(a: string, b: string): number {

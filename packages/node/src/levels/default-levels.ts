@@ -1,6 +1,7 @@
 /**
  * The default consistency levels, used when neither the call nor the connection sets one: the database's, or else this
- * node's. The databases' levels are a shared document (`docs/internals/formats/levels.md`).
+ * node's, or else `quorum`. A database with siblings exists to take concurrent writes, so its last resort is `sloppy`.
+ * The databases' levels are a shared document (`docs/internals/formats/levels.md`).
  *
  * Only the node that a client is connected to applies them. A forwarded command carries its level.
  */
@@ -13,7 +14,8 @@ import {
   parseLevel,
 } from '@torc/base/consistency-level';
 import type { Clock } from '@torc/base/ports/clock';
-import type { Disk } from '@torc/base/ports/disk';
+import type { EnginePorts } from '@torc/storage/engine-parts';
+import type { Bucket } from '../bucket.ts';
 import { changeTimeMs, type SettingEntry, settingsDocumentOf } from '../documents/setting-entries.ts';
 import { type DocumentDefinition, SharedDocument } from '../documents/shared-document.ts';
 
@@ -32,36 +34,46 @@ export interface ReplicaRequirement {
   readonly count: number;
 }
 
+const QUORUM: Levels = { read: 'quorum', write: 'quorum' };
+const SLOPPY: Levels = { read: 'sloppy', write: 'sloppy' };
+
 const VALUES = ['default', ...NAMED_LEVELS, ...Array.from({ length: MAX_REPLICAS }, (_, at) => at + 1)];
 const ENTRY_LINE = new RegExp(`^(?:read|write)\\.\\d{1,5} \\d{1,15} (?:${VALUES.join('|')})$`);
 
 export const LEVELS_DOCUMENT: DocumentDefinition<readonly SettingEntry[]> = {
-  ...settingsDocumentOf({ name: 'levels', title: 'the default levels', entryLine: ENTRY_LINE }),
-  // Ignoring a damaged file would reset the levels, so a strict database could accept writes without a majority.
+  ...settingsDocumentOf({
+    name: 'levels',
+    title: 'the default levels',
+    entryLine: ENTRY_LINE,
+    versionOf: (entries) => (hasSloppy(entries) ? 2 : 1),
+  }),
+  // Ignoring a damaged file would reset the levels, so a database could get weaker ones from the flags.
   onDamage: 'refuse-unless-salvage',
   peerChanges: 'at-once',
 };
 
 interface DefaultLevelsOptions {
-  readonly buckets: readonly { readonly db: number }[];
-  readonly levels?: Levels | undefined;
+  readonly buckets: readonly Bucket[];
+  readonly levels?: Partial<Levels> | undefined;
   readonly engine: { readonly salvage: boolean };
 }
 
 export class DefaultLevels {
   readonly document: SharedDocument<readonly SettingEntry[]>;
-  /** `--read-level` and `--write-level`. */
+  /** The levels of a database that has neither levels of its own nor siblings. */
   readonly ofNode: Levels;
   readonly #clock: Clock;
-  readonly #databases: readonly number[];
+  readonly #buckets: readonly Bucket[];
+  readonly #ofFlags: Partial<Levels>;
   /** Caches the results of `of` by database number, because every command on a ring calls it. */
   readonly #effective: Levels[] = [];
 
   /** Throws a `DamageError` if the file is damaged. With `salvage`, it starts without the databases' levels instead. */
-  constructor({ clock, disk }: { readonly clock: Clock; readonly disk: Disk }, options: DefaultLevelsOptions) {
+  constructor({ clock, disk, probe }: Pick<EnginePorts, 'clock' | 'disk' | 'probe'>, options: DefaultLevelsOptions) {
     this.#clock = clock;
-    this.#databases = options.buckets.map(({ db }) => db);
-    this.ofNode = options.levels ?? { read: 'quorum', write: 'quorum' };
+    this.#buckets = options.buckets;
+    this.#ofFlags = options.levels ?? {};
+    this.ofNode = { ...(probe.planted('sloppy-by-default') ? SLOPPY : QUORUM), ...this.#ofFlags };
     this.document = new SharedDocument(LEVELS_DOCUMENT, { disk, salvage: options.engine.salvage });
     this.document.onChange = () => this.#refresh();
     this.#refresh();
@@ -82,9 +94,14 @@ export class DefaultLevels {
     return levels;
   }
 
+  /** Whether the document has version 2, which the members of a ring must have agreed on. */
+  get hasSloppy(): boolean {
+    return hasSloppy(this.document.value);
+  }
+
   /** The requirements of the levels that have been set for databases. */
   get requirements(): ReplicaRequirement[] {
-    return this.#databases.flatMap((db) =>
+    return this.#buckets.flatMap(({ db }) =>
       requirementsOf(this.ofDatabase(db)).map(({ setting, count }) => ({
         setting: `${setting} of database ${db}`,
         count,
@@ -107,11 +124,15 @@ export class DefaultLevels {
   }
 
   #refresh(): void {
-    for (const db of this.#databases) {
-      const { read = this.ofNode.read, write = this.ofNode.write } = this.ofDatabase(db);
-      this.#effective[db] = { read, write };
+    for (const { db, conflict } of this.#buckets) {
+      const defaults = conflict === 'siblings' ? { ...SLOPPY, ...this.#ofFlags } : this.ofNode;
+      this.#effective[db] = { ...defaults, ...this.ofDatabase(db) };
     }
   }
+}
+
+function hasSloppy(entries: readonly SettingEntry[]): boolean {
+  return entries.some(({ value }) => value === 'sloppy');
 }
 
 export function requirementsOf(levels: LevelsChange): ReplicaRequirement[] {

@@ -18,6 +18,18 @@ test('a version 1 file is read, and written with the same bytes', () => {
   assert.deepEqual(LEVELS_DOCUMENT.wire.encode(entries), fixture);
 });
 
+test('a file with the level sloppy has version 2, and only such a file', () => {
+  const fixture = new Uint8Array(readFileSync(new URL('../fixtures/levels-2', import.meta.url)));
+  const entries = decodeDocumentFile(LEVELS_DOCUMENT, fixture);
+  assert.deepEqual(
+    entries.map(({ name, value }) => `${name} ${value}`),
+    ['read.1 sloppy', 'write.1 sloppy', 'write.2 quorum'],
+  );
+  assert.deepEqual(LEVELS_DOCUMENT.wire.encode(entries), fixture);
+  for (const text of ['torc levels 1\nread.1 5 sloppy\n', 'torc levels 3\nread.1 5 one\n'])
+    assert.throws(() => LEVELS_DOCUMENT.wire.decode(asciiBytes(withChecksum(text))), CodecError, text);
+});
+
 test('an entry with an unknown name or level is rejected', () => {
   for (const line of ['read.1 5 most', 'read.1 5 0', 'read.1 5 17', 'read.1 5', 'scan.1 5 one']) {
     const bytes = asciiBytes(withChecksum(`torc levels 1\n${line}\n`));

@@ -20,7 +20,7 @@ const REPLY_MS = 2000;
 const STARTUP_READ_MS = 1000;
 
 type Deps = PickNodeDependencies<'clock' | 'engine' | 'peers' | 'probe' | 'ring'> & {
-  readonly node: Pick<NodeParts, 'levels'>;
+  readonly node: Pick<NodeParts, 'levels' | 'recordStore'>;
 };
 
 export class RingLevels {
@@ -57,6 +57,8 @@ export class RingLevels {
       return { refused: 'unavailable', message: 'too few members can be reached: nothing was changed' };
     const obstacle = this.#obstacleTo(requirementsOf(change));
     if (obstacle !== undefined) return { refused: 'invalid', message: obstacle };
+    const refusal = Object.values(change).includes('sloppy') ? await this.#allowSloppy() : undefined;
+    if (refusal !== undefined) return refusal;
     await this.#deps.node.levels.change(databases, change);
     if (await this.#exchange.writeMajority()) return undefined;
     const message = 'too few members have stored the change: it takes effect on the others when they can be reached';
@@ -87,6 +89,15 @@ export class RingLevels {
 
   close(): void {
     this.#exchange.close();
+  }
+
+  /** A member of release 0.6 could not read the document, and would lose all levels in it. */
+  async #allowSloppy(): Promise<RefusedTopologyChange | undefined> {
+    const { pendingFormats } = this.#deps.node.recordStore;
+    await pendingFormats.sloppy?.attempt();
+    const obstacle = pendingFormats.sloppy?.obstacle;
+    if (obstacle === undefined) return undefined;
+    return { refused: 'unavailable', message: `a database cannot have the level sloppy yet, because ${obstacle}` };
   }
 
   #obstacleTo(requirements: readonly ReplicaRequirement[]): string | undefined {

@@ -51,6 +51,7 @@ import {
   TIMED_OUT,
   TOO_LARGE,
   unavailable,
+  withSloppyAdvice,
 } from './request-failures.ts';
 import { enterState } from './request-state.ts';
 import { RequestWithdrawals, type RequestWithdrawalsDeps } from './request-withdrawal.ts';
@@ -557,7 +558,8 @@ export class CommandCoordinator {
       if (request.deadlineMs <= nowMs && this.#watch.hasMetStall(request, nowMs))
         renewDeadline(request, 'stall-warning', nowMs);
       if (request.deadlineMs > nowMs) this.#expiry.expireBy(request.deadlineMs);
-      else this.#end(request, request.mayHaveWritten ? TIMED_OUT : unavailable(request, NO_LEADER));
+      else if (request.mayHaveWritten) this.#end(request, TIMED_OUT);
+      else this.#end(request, unavailable(request, withSloppyAdvice(NO_LEADER, request.level)));
     });
   }
 }

@@ -3,7 +3,7 @@
  * until the result has been sent back.
  */
 import { ByteRange, EMPTY_RANGE } from '@torc/base/byte-range';
-import type { Level } from '@torc/base/consistency-level';
+import { type Level, levelAtLeader } from '@torc/base/consistency-level';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import type { MemoryHolding } from '@torc/node/memory/stage-memory';
 import type { WaitingCommand } from '@torc/node/scheduling/waiting-command';
@@ -98,7 +98,7 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
     this.firstSentStamp = command.firstSentStamp;
     this.age = command.firstSentStamp;
     this.withinMs = command.withinMs;
-    this.level = command.level;
+    this.level = levelAtLeader(command.level);
     this.writes = command.writes;
     this.isRetry = command.isRetry;
     this.role = command.role ?? 'command';

@@ -17,7 +17,7 @@ import { LEADER_WAIT_MS, type PartitionRoutingTable } from './partition-routing-
 import { canRunLeaderlessWithoutReordering } from './request-chain.ts';
 import type { RequestCounts } from './request-counts.ts';
 import { renewDeadline } from './request-deadline.ts';
-import { NO_LEADER, NO_MAJORITY, unavailable } from './request-failures.ts';
+import { NO_LEADER, NO_MAJORITY, unavailable, withSloppyAdvice } from './request-failures.ts';
 import { enterState } from './request-state.ts';
 
 export interface LeaderlessRequestsDeps {
@@ -91,7 +91,7 @@ export class LeaderlessRequests {
   /** Returns the outcome of a request that needs a leader, if it should not wait for one. */
   rejectionOf(request: RoutedRequest): RequestOutcome | undefined {
     if (request.mayRunLeaderless || request.mayHaveWritten) return undefined;
-    if (this.#isCutOff(request.partition)) return unavailable(request, NO_MAJORITY);
+    if (this.#isCutOff(request.partition)) return unavailable(request, withSloppyAdvice(NO_MAJORITY, request.level));
     return this.#parts.largeFailures.meetsOutage(request) ? unavailable(request, NO_LEADER) : undefined;
   }
 

@@ -17,7 +17,7 @@ import { ReplicaSelector } from '../hints/replica-selector.ts';
 import type { HintPolicy } from '../hints/hint-policy.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
-import type { CommandRunner, NoMajorityPolicy, RequestId, RequestOutcome, RoutedRequest } from '../request.ts';
+import type { CommandRunner, RequestId, RequestOutcome, RoutedRequest } from '../request.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import type { ForwardedRequest } from './forwarded-request.ts';
 import type { ForwardingQueues } from './forwarding-queues.ts';
@@ -41,7 +41,6 @@ export interface LeaderlessServiceDeps
     | 'stamps'
   >;
   readonly bootId: number;
-  readonly withoutMajority: NoMajorityPolicy;
   readonly policy: HintPolicy;
   readonly counts: RequestCounts;
   readonly routes: Pick<PartitionRoutingTable, 'demandOf' | 'isReachable' | 'refusal'>;
@@ -104,7 +103,7 @@ export class LeaderlessService {
   /** See `LeaderlessRequestsDeps.prepareLeaderless`. */
   prepare(request: RoutedRequest, onEnd: (outcome: RequestOutcome) => void): LeaderlessCommand | 'never' | 'later' {
     const demand = request.demand.leaderless;
-    if (demand === undefined || (demand.isFallback && this.#deps.withoutMajority === 'refuse')) return 'never';
+    if (demand === undefined) return 'never';
     if (this.#host.hints() === undefined) return 'later';
     const keys = this.#deps.runner().hintableKeys(request.body);
     const sentStamp = request.mayHaveWritten ? request.firstSentStamp : 0;

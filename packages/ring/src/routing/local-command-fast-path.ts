@@ -7,7 +7,7 @@
  * fast path has no such id, so neither is possible. The fast path is therefore used only while the partition's
  * followers are responding, and no earlier command or hint is waiting for that partition.
  */
-import type { Level } from '@torc/base/consistency-level';
+import { type Level, levelAtLeader } from '@torc/base/consistency-level';
 import { slotOf } from '@torc/base/position';
 import type { Leadership } from '@torc/cluster/leadership';
 import type { Engine } from '@torc/storage/engine';
@@ -72,7 +72,7 @@ export class LocalCommandFastPath implements LocalCommandFastPathApi {
     this.#partition = partition;
     this.#isStrict = level === 'strict';
     this.readsLocalReplica = false;
-    if (level !== 'quorum' && !this.#isMetByMajority(level)) {
+    if (levelAtLeader(level) !== 'quorum' && !this.#isMetByMajority(level)) {
       if (writes ? !this.#isStrict : level !== 'one' && level !== 'local_one' && level !== 1) return false;
       this.readsLocalReplica =
         !writes && leaders.hasCompleteReplica(partition) && !this.#mayMissHint(leadership, position);

@@ -82,7 +82,7 @@ export class PartitionRoutingTable {
   /** Whether a majority of the replicas is reachable, or was within the last `withinMs`. */
   hasMajority(partition: number, withinMs = 0): boolean {
     if (this.areAllReachable) return true;
-    const demand = this.demandOf(partition, 'quorum');
+    const demand = this.demandOf(partition, 'sloppy');
     if ('impossible' in demand || demand.leaderless === undefined) return false;
     let near = 0;
     for (const node of demand.leaderless.nodes)

@@ -1,4 +1,5 @@
 /** The outcomes with which a coordinator ends a request that no leader has answered. */
+import type { Level } from '@torc/base/consistency-level';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import { rejectedOutcome } from '../outcome.ts';
 import { CLIENT_DEPARTED, type RequestOutcome, type RoutedRequest, unknownOutcome } from '../request.ts';
@@ -19,6 +20,11 @@ export const KEY_IN_DOUBT = 'the key is locked by a command across slots whose o
 
 export function unavailable({ writes }: RoutedRequest, why: string): RequestOutcome {
   return rejectedOutcome('unavailable', writes ? `${why}; nothing was written` : why);
+}
+
+/** Adds the choice that a user of the default level has to the reason for which no leader has served a command. */
+export function withSloppyAdvice(why: string, level: Level): string {
+  return level === 'quorum' ? `${why} (at the level sloppy, GET, SET, DEL and scans need no majority)` : why;
 }
 
 /** Like `unavailable`, but the outcome is unknown if an attempt may have written. */

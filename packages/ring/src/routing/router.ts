@@ -22,7 +22,6 @@ import {
   type CommandRunner,
   type DirectHintWriterApi,
   type RoutedRequest,
-  type NoMajorityPolicy,
   type RouterApi,
   isClientCommand,
 } from '../request.ts';
@@ -80,7 +79,6 @@ export interface RouterDeps extends PickNodeDependencies<'ring' | 'peers' | 'dea
   readonly affinity: LeaderToClientAffinity;
   /** A random id of this run of the process. The boot counter is not unique: it restarts from 1 on a new disk. */
   readonly bootId: number;
-  readonly withoutMajority: NoMajorityPolicy;
   readonly policy: HintPolicy;
 }
 
@@ -158,10 +156,6 @@ export class Router implements RouterApi, ReplicationObserver {
     peers.handlers.onMessage('run', (from, { body }) => this.#receive(from, body));
     peers.handlers.on('lost', (peer) => this.#onLost(peer));
     peers.handlers.on('left', (peer) => this.#onLeft(peer));
-  }
-
-  get withoutMajority(): NoMajorityPolicy {
-    return this.#deps.withoutMajority;
   }
 
   /** Commands that needed a leader but were served without one. */
@@ -545,14 +539,13 @@ export class Router implements RouterApi, ReplicationObserver {
   }
 
   #makeLeaderlessService(): LeaderlessService {
-    const { bootId, leaders, node, policy, recoveryStatus, ring, withoutMajority } = this.#deps;
+    const { bootId, leaders, node, policy, recoveryStatus, ring } = this.#deps;
     return new LeaderlessService({
       peers: this.#deps.peers,
       node,
       ring,
       recoveryStatus,
       bootId,
-      withoutMajority,
       policy,
       store: leaders.store,
       appends: leaders.appends,

@@ -11,6 +11,7 @@ import { type RejectedOutcome, rejectedOutcome, type RejectionCode, unknownBucke
 import { type NoReplyReason, refusalReply, type ReplyBody, type RequestBody } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
 import { canElectLeader, reachableReplicas } from '../peers/reachable.ts';
+import { withSloppyAdvice } from '../routing/request-failures.ts';
 import { LAST_POSITION, lastRingPositionInPartition } from './cursor.ts';
 import { type AskedPositions, confirmPartitionsHaveLeaders, type SourceDeps } from './source-check.ts';
 
@@ -124,7 +125,7 @@ export class PageSources {
     const timeoutMs = read.deadlineMs - clock.monotonicMs();
     const latestMs = clock.monotonicMs() + (read.maxWaitMs ?? timeoutMs);
     let { deadlineMs } = read;
-    let text = 'a partition could not be read: no leader answered before the deadline';
+    let text = withSloppyAdvice('a partition could not be read: no leader answered before the deadline', read.level);
     for (let attempt = 0; clock.monotonicMs() < deadlineMs; attempt += 1) {
       if (peers.isClosed) return rejectedOutcome('stopped', 'the node is stopping');
       const { shares } = this.sharesOf(read, attempt);
@@ -190,9 +191,7 @@ export class PageSources {
     // are delivered to the leader, so a scan of another replica could miss those writes.
     const isHinted = leaders.hints.has(partition) && router.routes.to(partition) !== undefined;
     if (canElectLeader(this.#deps, replicas)) return isOne && !isHinted;
-    if (isOne) return true;
-    if (router.withoutMajority === 'refuse') return false;
-    return leaderless.isSloppy || isQuorumMet(leaderless, reachableReplicas(this.#deps, replicas));
+    return isOne || leaderless.isSloppy || isQuorumMet(leaderless, reachableReplicas(this.#deps, replicas));
   }
 
   /**

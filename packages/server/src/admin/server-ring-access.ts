@@ -3,12 +3,7 @@ import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
 import { KEY_SCAN_SCOPES, CROSS_SLOT_TRANSACTION_MODES, type RoutingOptions } from '@torc/commands/ring-access';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/ring/hints/hint-policy';
 import { DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS } from '@torc/control/moves/replica-mover';
-import {
-  LEADER_PLACEMENT_POLICIES,
-  type LeaderPlacementPolicy,
-  NO_MAJORITY_POLICIES,
-  type NoMajorityPolicy,
-} from '@torc/ring/request';
+import { LEADER_PLACEMENT_POLICIES, type LeaderPlacementPolicy } from '@torc/ring/request';
 import type { JoinAnswer } from '../join/join-answer.ts';
 import type { PeerListEntry } from '../settings/peer-list.ts';
 import type { PeerTraffic } from '../transport/peer-connection.ts';
@@ -25,13 +20,11 @@ export {
   KEY_SCAN_SCOPES,
   LEADER_PLACEMENT_POLICIES,
   CROSS_SLOT_TRANSACTION_MODES,
-  NO_MAJORITY_POLICIES,
 };
 
 /** Operator settings for a ring. */
 export interface RingOptions extends Partial<HintPolicy>, RoutingOptions {
   readonly redirect?: (typeof SLOT_REDIRECT_MODES)[number];
-  readonly withoutMajority?: NoMajorityPolicy;
   readonly leaderPlacement?: LeaderPlacementPolicy;
   /** How long a member may be down before other nodes (spares) take over its replicas. `Infinity` disables this. */
   readonly spareAfterMs?: number;

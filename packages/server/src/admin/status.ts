@@ -5,7 +5,6 @@ import { asciiJsonOf } from '@torc/base/json-text';
 import { withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
 import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
 import type { AdminCommandServices } from '@torc/commands/admin/admin-server';
-import { memberOf } from '@torc/control/member';
 import type { TorcNode } from '@torc/node/node';
 import { finishedRestoreOf, unfinishedRestoreOf } from '../backup/unfinished-restore.ts';
 import { totalBytesOf } from '../directory/disk-space.ts';
@@ -99,7 +98,6 @@ function sharedFlagsOf(node: TorcNode, info: ServerInfo): Record<string, string>
   return {
     'read-level': nameOf(levels.ofNode.read),
     'write-level': nameOf(levels.ofNode.write),
-    'without-majority': memberOf(node)?.router.withoutMajority ?? 'serve',
     'sync-every': info.sync === 'always' ? '0' : 'above 0',
     'max-value-bytes': String(limits.valueBytes),
   };

@@ -5,6 +5,7 @@ import { hashPassword } from '../acl/passwords.ts';
 import type { AutoscaleSettings } from '../autoscale/autoscale-settings.ts';
 import { configuredUserLines, type UserSettings } from '../open-users.ts';
 import type { NodeRuntimeOptions } from '../runtime.ts';
+import { levelsOfFlags } from '../settings/level-flags.ts';
 import { digestOf, type JoinSettings } from './setting-differences.ts';
 
 export interface JoinSettingsSource extends UserSettings, NodeRuntimeOptions {
@@ -16,6 +17,7 @@ export interface JoinSettingsSource extends UserSettings, NodeRuntimeOptions {
 export function joinSettingsOf(options: JoinSettingsSource): JoinSettings {
   const { aclFile, userLines, requirepass, eventClasses = 0 } = options;
   const hasUsers = aclFile !== undefined || (userLines ?? '') !== '';
+  const levels = levelsOfFlags(options);
   return {
     maxmemory: options.maxmemoryBytes?.toString(),
     'maxmemory-policy': options.maxmemoryPolicy,
@@ -25,7 +27,7 @@ export function joinSettingsOf(options: JoinSettingsSource): JoinSettings {
     autoscale: options.autoscale && 'yes',
     replicas: options.replicas && formatReplicationFactor(options.replicas),
     zone: options.zone,
-    'read-level': options.readLevel?.toString(),
-    'write-level': options.writeLevel?.toString(),
+    'read-level': levels.read?.toString(),
+    'write-level': levels.write?.toString(),
   };
 }

@@ -1,4 +1,5 @@
 /** Passes the commands of one connection to `execute`, immediately or after a wait, or routes them to other nodes. */
+import { levelAtLeader } from '@torc/base/consistency-level';
 import {
   type BlockingCommand,
   isBlockingCommand,
@@ -335,7 +336,9 @@ function beginLocal(call: Call, command: Command, local: RouterApi['local']): bo
 /** Like `beginLocal`, for a script whose declared keys are in one slot, or in an unsharded database. */
 function beginLocalScript(call: Call, command: Command, local: RouterApi['local']): boolean {
   const { db, ringHost, session } = call;
-  if (ringHost === undefined || readLevelIn(call, db) !== 'quorum' || writeLevelIn(call, db) !== 'quorum') return false;
+  if (ringHost === undefined) return false;
+  if (levelAtLeader(readLevelIn(call, db)) !== 'quorum' || levelAtLeader(writeLevelIn(call, db)) !== 'quorum')
+    return false;
   const place = new HashRangeOfKeysFinder(ringHost.leaders);
   place.addKeys(call, command);
   const { rangeId, position, problem } = place;

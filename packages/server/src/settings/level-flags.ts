@@ -1,11 +1,23 @@
-/** Checks `--read-level` and `--write-level` against the number of replicas. */
+/** The flags that set a node's default consistency levels. */
 import { type Level, LevelError, minReplicasFor } from '@torc/base/consistency-level';
+import type { Levels } from '@torc/node/levels/default-levels';
 import type { ReplicationFactor } from '@torc/ring/membership/initial-replicas';
 
+export const NO_MAJORITY_POLICIES = ['refuse', 'serve'] as const;
+
 export interface LevelFlags {
-  /** The consistency levels used when the call, the connection and the database set none. Default: `quorum`. */
+  /** The consistency levels used when the call, the connection and the database set none. */
   readonly readLevel?: Level;
   readonly writeLevel?: Level;
+  /** Chooses the level, `quorum` or `sloppy`, that takes the place of an omitted one. */
+  readonly withoutMajority?: (typeof NO_MAJORITY_POLICIES)[number];
+}
+
+/** Omits a level that no flag has chosen, because its default depends on the database. */
+export function levelsOfFlags({ readLevel, writeLevel, withoutMajority }: LevelFlags): Partial<Levels> {
+  const implied = withoutMajority && (withoutMajority === 'serve' ? 'sloppy' : 'quorum');
+  const [read, write] = [readLevel ?? implied, writeLevel ?? implied];
+  return { ...(read && { read }), ...(write && { write }) };
 }
 
 /**

@@ -92,6 +92,23 @@ const clusterRun: BugDetector = {
   },
 };
 
+const defaultsRun: BugDetector = {
+  name: 'ring run: defaults are linearizable',
+  cost: 1,
+  async run(seed, planted) {
+    const options = { seed, operations: 400, pace: 'trickle', dcs: 1, changes: 0, hasCollections: false } as const;
+    const { violations } = await new ClusterRun({
+      ...options,
+      usesDefaults: true,
+      takesDisks: false,
+      hasEpisodes: false,
+      planted,
+    }).run();
+    // The other violations rest on what the replies of TORC.GET and TORC.PUT admit.
+    return violations.filter((what) => what.includes('not linearizable'));
+  },
+};
+
 /** Checks that subscribers hear only of committed writes. Other violations are side effects of the planted bugs. */
 const publishingRun: BugDetector = {
   name: 'pub/sub run: messages follow commits',
@@ -308,6 +325,7 @@ const watchingRun: BugDetector = { name: 'EXEC follows no stale read', cost: 20,
 
 export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'ack-before-sync': nodeRun,
+  'sloppy-by-default': defaultsRun,
   'sync-result-ignored': nodeRun,
   'evicted-key-returns': { name: 'late hint: an evicted key stays gone', cost: 5, run: runLateHintEviction },
   'horizon-ends-with-policy': {

@@ -8,8 +8,13 @@ import type { ClusterWorld } from './cluster-world.ts';
 import type { FaultInjector } from './fault-injector.ts';
 import type { WriteDurabilityCheckInput } from './write-durability.ts';
 import { scanDatabase, type ScanResult } from './scans.ts';
-import type { ClientPlan, ClusterPlan } from './plan.ts';
-import { EXEC_ABORTED, type RequestResult, WRITE_CONDITION_FAILED_CODE } from './requests.ts';
+import { type ClientPlan, type ClusterPlan, leaderLevelOf } from './plan.ts';
+import {
+  EXEC_ABORTED,
+  mayServeRequestWithoutLeader,
+  type RequestResult,
+  WRITE_CONDITION_FAILED_CODE,
+} from './requests.ts';
 import type { SimConnection } from './sim-connection.ts';
 import type { SimMember } from './sim-member.ts';
 
@@ -42,7 +47,7 @@ const EPISODE_PAUSE_MS = 200;
  * The strong consistency levels. At these levels, half of the requests go to keys that are checked as linearizable
  * registers or exact counters.
  */
-const STRONG: ReadonlySet<Level> = new Set(['quorum', 'strict', 'all']);
+const STRONG: ReadonlySet<Level> = new Set(['sloppy', 'quorum', 'strict', 'all']);
 
 /** The rejections that follow from the request, the data or a limit, and so say nothing about availability. */
 const REFUSALS: ReadonlySet<string | undefined> = new Set([
@@ -109,7 +114,7 @@ export class ClusterClient {
       if (count === 1 && this.#random.chance(SAMPLES)) await this.#sample(at, `${name}.${done}`);
       else await this.#send(at, done, count);
       const scan = this.#random.chance(SCANS * count)
-        ? await scanDatabase(world, this.#run.log, this.#random)
+        ? await scanDatabase(world, this.#run.log, this.#random, leaderLevelOf(plan.workload))
         : undefined;
       if (scan !== undefined) this.#run.scans.push(scan);
     }
@@ -138,7 +143,7 @@ export class ClusterClient {
     const intents = Array.from({ length: count }, (_, n): ClientRequest => {
       const isRead = random.chance(0.45);
       const level = isRead ? readLevel : writeLevel;
-      const read = STRONG.has(level) && random.chance(0.5) ? this.#strongRead() : this.#mixedRead();
+      const read = this.#drawRead(level);
       return { ...(isRead ? read : this.#write(read, `${name}.${first + n}`, at)), client: name, level, pipeline };
     });
     const timeoutMs = random.chance(hurry) ? HURRIED_MS : undefined;
@@ -169,26 +174,25 @@ export class ClusterClient {
       );
     }
     if (answer.isLeaderless === true && timeoutMs === undefined && this.#hadToReachLeader(at, call))
-      this.#run.violations.push(
-        `key ${formatDbAndKey(call)}: ${describeCall(call)}, although all replicas were reachable`,
-      );
+      this.#run.violations.push(`key ${formatDbAndKey(call)}: ${describeCall(call)}, but had to reach the leader`);
     return answer;
   }
 
-  /** Whether the call was promised to be linearizable, although its level allows serving it without the leader. */
+  /** Whether the call was promised to be linearizable. At `sloppy`, that depends on the faults. */
   #hadToReachLeader(at: SimMember, call: CompletedCall): boolean {
-    if (call.level !== 'quorum' || call.placedMs === undefined) return false;
+    if (call.level === 'quorum') return true;
+    if (call.level !== 'sloppy' || call.placedMs === undefined) return false;
     const reached = this.#run.faults.reachable(at, call.invoked.atMs);
     return reached !== undefined && this.#run.world.replicasOf(call).every((replica) => reached.includes(replica));
   }
 
   /**
    * Whether Torc's availability guarantee required this call to succeed. The guarantee has two parts. Any command must
-   * succeed if a majority of the key's replicas is reachable. At consistency levels `one` and `quorum`, a write that is
+   * succeed if a majority of the key's replicas is reachable. At consistency levels `one` and `sloppy`, a write that is
    * eligible for hinted handoff must succeed at whichever node receives it.
    */
   #hadToSucceed(at: SimMember, call: CompletedCall): boolean {
-    const { level, kind, db, isPlain, answer } = call;
+    const { level, kind, db, answer } = call;
     const reached = this.#run.faults.reachable(at, call.invoked.atMs);
     if (reached === undefined || REFUSALS.has(answer.code)) return false;
     if (answer.code === 'DAMAGED' && this.#run.world.hasCorruptedMember) return false;
@@ -198,9 +202,9 @@ export class ClusterClient {
     // between nodes. After each step of a move the followers have to catch up. Until they have, consistency levels that
     // need more than a majority are rejected.
     if (length === replicas.length && call.placedMs !== undefined) return true;
-    if (level !== 'one' && level !== 'quorum' && level !== 'strict') return false;
+    if (level !== 'one' && level !== 'sloppy' && level !== 'quorum' && level !== 'strict') return false;
     if (length > replicas.length / 2) return true;
-    if (!isPlain || level === 'strict') return false;
+    if (!mayServeRequestWithoutLeader(call)) return false;
     if (kind !== 'read' && db !== SIBLING_VALUES_DB) return true;
     // At this point the request is either a read, or a write to a database that keeps concurrent versions (siblings).
     // It must succeed if at least one replica is reachable. An unknown outcome is tolerated, however, because a write
@@ -225,6 +229,14 @@ export class ClusterClient {
     )
       return;
     samples.push({ write, disks: replicas.map(({ dc, disk }) => ({ dc, image: disk.snapshot('dropped') })) });
+  }
+
+  /** Chooses a key, and with it the checker. At `quorum`, every key must be linearizable, even under plain commands. */
+  #drawRead(level: Level): Drawn {
+    if (STRONG.has(level) && this.#plan.isPlain !== true && this.#random.chance(0.5)) return this.#strongRead();
+    const mixed = this.#mixedRead();
+    if (level !== 'quorum') return mixed;
+    return { ...mixed, db: LWW_DB, key: mixed.key.replace('mixed', 'plain'), use: 'register' };
   }
 
   #strongRead(): Drawn {
@@ -258,6 +270,7 @@ export class ClusterClient {
       const hasContext = !isDelete && (read.db === SIBLING_VALUES_DB || random.chance(0.2));
       return hasContext ? { ...write, saw, context: saw?.context ?? [] } : write;
     }
+    if (read.isPlain && (this.#plan.isPlain === true || random.chance(0.7))) return write;
     if (read.key.includes('expiring') && random.chance(0.3))
       return { ...write, value: fresh, expiresAtMs: at.clock.wallMs() + random.below(1000) };
     // Return a compare-and-set without an expected value. If it is sent in a pipeline, it acts as a set-if-absent.

@@ -34,7 +34,7 @@ import { TransactionWorkload } from './transactions/workload.ts';
 import { checkWriteDurability, type WriteDurabilityCheckInput } from './write-durability.ts';
 import { generatePlan, type GeneratePlanOptions } from './plan-generator.ts';
 import { topologyOfPlan } from './plan-topology.ts';
-import type { ClientPlan, ClusterPlan } from './plan.ts';
+import { type ClientPlan, type ClusterPlan, leaderLevelOf } from './plan.ts';
 import { RangeWorkload } from './range-workload.ts';
 import { checkScan, type ScanResult } from './scans.ts';
 import type { SimMember } from './sim-member.ts';
@@ -80,8 +80,8 @@ const LOOK_EVERY_MS = 2000;
 const LAST_READ_MS = 10_000;
 /** The levels of the two clients that run during an episode. */
 const EPISODE_CLIENT_LEVELS: readonly (readonly Level[])[] = [
-  ['quorum', 'strict'],
-  ['quorum', 'strict', 'one', 'all'],
+  ['sloppy', 'strict'],
+  ['sloppy', 'strict', 'one', 'all'],
 ];
 
 export class ClusterRun {
@@ -156,7 +156,9 @@ export class ClusterRun {
       transactions && new TransactionWorkload(plan, transactions, this.#world, random.fork('transactions'));
     this.#flushes = flushes && new FlushWorkload(plan, flushes, this.#world, random.fork('flushes'));
     this.#watches = watches && new WatchWorkload(this.#world, random.fork('watches'));
-    this.#ranges = plan.workload.ranges && new RangeWorkload(this.#world, this.log, random.fork('ranges'));
+    this.#ranges =
+      plan.workload.ranges &&
+      new RangeWorkload(this.#world, this.log, random.fork('ranges'), leaderLevelOf(plan.workload));
     this.#feeds = plan.workload.feeds && new FeedWorkload(plan, this.#world, random.fork('feeds'));
     this.#tracking =
       tracking &&
@@ -209,7 +211,8 @@ export class ClusterRun {
   }
 
   #runEpisodeClients(targets: readonly SimMember[], isOver: () => boolean): Promise<unknown> {
-    const clients = EPISODE_CLIENT_LEVELS.map((levels) => {
+    const clients = EPISODE_CLIENT_LEVELS.map((mixed) => {
+      const levels = this.#plan.workload.usesDefaults === true ? ['quorum' as const] : mixed;
       const name = `e${(this.#episodeClientCount += 1)}`;
       return this.#createClient({ name, operations: 0, dc: null, reads: levels, writes: levels, hurry: 0 });
     });

@@ -51,6 +51,8 @@ export interface GeneratePlanOptions {
   readonly dcs?: 1 | 2 | 3;
   /** Whether faults may destroy stored data. Default: chosen by the seed. */
   readonly takesDisks?: boolean;
+  /** Whether the main clients name no consistency level, instead of mixing all levels. Default: false. */
+  readonly usesDefaults?: boolean;
   /** Whether further clients overfill a cache. Default: false. */
   readonly hasEviction?: boolean;
   /** Number of membership changes. Default: chosen by the seed. */
@@ -150,6 +152,11 @@ export function shouldSeedChangeReplicas(seed: number): boolean {
   return seed % 5 === 3;
 }
 
+/** Whether the simulator's tools give this seed's main clients the default level even without `--defaults`. */
+export function shouldSeedUseDefaults(seed: number): boolean {
+  return seed % 7 === 6;
+}
+
 export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
   const { seed, operations = OPERATIONS, format = PLAN_FORMAT } = options;
   const random = new SimRandom(seed).fork('plan');
@@ -172,7 +179,7 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
     pace,
     ...(options.hasEviction === true && { eviction: generateEviction(random.fork('eviction'), each) }),
     hasScripts: random.fork('scripts').chance(0.5),
-    clients: Array.from({ length: CLIENTS }, (_, n) => generateClient(random.fork(`client ${n}`), n, each, dcs)),
+    ...generateClients(random, each, dcs, options),
     ...generateCollections(random.fork('collections'), each, options.hasCollections),
     ...generateOptionalWorkloads(random, each, options),
   };
@@ -316,11 +323,24 @@ function paceOf(name: TrafficPattern, random: SimRandom, each: number, lastsMs: 
 }
 
 /** Consistency levels to pick from: mostly those that need a majority, plus one weaker and one stronger level. */
-const MIXED: readonly Level[] = ['quorum', 'strict', 'quorum', 'one', 'all'];
+const MIXED: readonly Level[] = ['sloppy', 'strict', 'sloppy', 'one', 'all'];
 const COUNTS: readonly Level[] = ['one', 'two', 'three', 1, 2, 'all'];
-const PLACES: readonly Level[] = ['local_one', 'local_quorum', 'local_quorum', 'each_quorum', 'quorum'];
+const PLACES: readonly Level[] = ['local_one', 'local_quorum', 'local_quorum', 'each_quorum', 'sloppy'];
 
 type ClientKind = 'mixed' | 'strict' | 'weak' | 'counts' | 'places';
+
+function generateClients(
+  random: SimRandom,
+  operations: number,
+  dcs: readonly string[],
+  { usesDefaults }: GeneratePlanOptions,
+): Pick<WorkloadPlan, 'clients' | 'usesDefaults'> {
+  const clients = Array.from({ length: CLIENTS }, (_, n) =>
+    generateClient(random.fork(`client ${n}`), n, operations, dcs),
+  );
+  if (usesDefaults !== true) return { clients };
+  return { usesDefaults, clients: clients.map((client) => ({ ...client, reads: ['quorum'], writes: ['quorum'] })) };
+}
 
 function generateClient(random: SimRandom, n: number, operations: number, dcs: readonly string[]): ClientPlan {
   const name = `c${n}`;
@@ -337,7 +357,7 @@ function generateClient(random: SimRandom, n: number, operations: number, dcs: r
     case 'strict':
       return { ...plain, reads: ['strict'], writes: ['strict'] };
     case 'weak':
-      return { ...plain, reads: ['one'], writes: ['one', 'quorum'] };
+      return { ...plain, reads: ['one'], writes: ['one', 'sloppy'] };
     case 'counts':
       return { ...plain, reads: COUNTS, writes: COUNTS };
     case 'places':

@@ -77,6 +77,8 @@ export interface WorkloadPlan {
   /** Whether some requests for those keys are Lua scripts. */
   readonly hasScripts?: boolean;
   readonly clients: readonly ClientPlan[];
+  /** Whether scans and the clients of episodes use the default level, as `clients` then do. */
+  readonly usesDefaults?: boolean;
   /** Further clients, which use collections. Without this field the run has only strings. */
   readonly collections?: CollectionWorkloadPlan | undefined;
   /** Further clients, which cache what they read. */
@@ -170,6 +172,13 @@ export interface ClientPlan {
   readonly writes: readonly Level[];
   /** The fraction of operations, from 0 to 1, that have a very short timeout. */
   readonly hurry: number;
+  /** Whether the client sends only reads and blind writes of single keys. */
+  readonly isPlain?: boolean;
+}
+
+/** Returns the level for commands that only a leader may serve. */
+export function leaderLevelOf({ usesDefaults }: WorkloadPlan): Level {
+  return usesDefaults === true ? 'quorum' : 'strict';
 }
 
 export function countNodes({ shape }: ClusterPlan): number {

@@ -2,6 +2,7 @@
  * Clients that list keys in name order while they and the other clients write. A listing has tiny pages, runs in either
  * direction, and takes each page from a random node. The clients also corrupt name files, and ask for `DBSIZE`.
  */
+import type { Level } from '@torc/base/consistency-level';
 import { nameFilesIn } from '@torc/storage/sstable/names';
 import { createBurstPacer } from './bursts.ts';
 import type { SimRandom } from '../random.ts';
@@ -38,9 +39,11 @@ export class RangeWorkload {
   readonly #world: ClusterWorld;
   readonly #log: CallLog;
   readonly #random: SimRandom;
+  readonly #level: Level;
   readonly #violations: string[] = [];
 
-  constructor(world: ClusterWorld, log: CallLog, random: SimRandom) {
+  constructor(world: ClusterWorld, log: CallLog, random: SimRandom, level: Level) {
+    this.#level = level;
     this.#world = world;
     this.#log = log;
     this.#random = random;
@@ -72,11 +75,12 @@ export class RangeWorkload {
       const dice = random.below(100);
       if (dice < 65) {
         const value = random.chance(0.25) ? undefined : `${client}.${done}`.padEnd(VALUE_BYTES, '.');
-        const write = { db: LWW_DB, key: random.pick(KEYS), kind: 'write', value, level: 'strict' } as const;
+        const write = { db: LWW_DB, key: random.pick(KEYS), kind: 'write', value, level: this.#level } as const;
         await this.#log.ask(at, { ...write, client, use: 'register', isPlain: false });
       } else if (dice < 88) await this.#list(drawListing(random), random.pick(COUNTS), random);
       else if (dice < 94) await this.#listByPattern(at, random.pick(PREFIXES.filter((one) => one !== '')));
-      else if (dice < 98) await send(at, { args: ['DBSIZE'], parse: () => ({ outcome: 'applied', values: [] }) });
+      else if (dice < 98)
+        await send(at, this.#level, { args: ['DBSIZE'], parse: () => ({ outcome: 'applied', values: [] }) });
       else corruptNameFile(at, random);
     }
   }
@@ -99,7 +103,8 @@ export class RangeWorkload {
         String(count),
         ...(isReverse ? ['REV'] : []),
       ];
-      const [next, ...page] = (await send(random.pick(this.#world.members), { args, parse: parsePage })) ?? [];
+      const [next, ...page] =
+        (await send(random.pick(this.#world.members), this.#level, { args, parse: parsePage })) ?? [];
       if (next === undefined) {
         failures += 1;
         continue;
@@ -123,7 +128,7 @@ export class RangeWorkload {
       const values = bulkStringsOf(reply);
       return values && { outcome: 'applied', values };
     };
-    const keys = await send(at, { args: ['KEYS', `${prefix}*`], parse });
+    const keys = await send(at, this.#level, { args: ['KEYS', `${prefix}*`], parse });
     if (keys === undefined) return;
     if (new Set(keys).size < keys.length) this.#violations.push(`KEYS ${prefix}* repeats a key`);
     this.#record(keys, invoked, (key) => key.startsWith(prefix));
@@ -178,9 +183,9 @@ function isInListing({ prefix, min, max }: Listing, key: string): boolean {
 }
 
 /** Resolves to the values of the reply, or to `undefined` if the command has failed. */
-async function send(at: SimMember, command: RespCommand): Promise<readonly string[] | undefined> {
+async function send(at: SimMember, level: Level, command: RespCommand): Promise<readonly string[] | undefined> {
   const connection = at.member && at.connect();
-  const [answer] = (await connection?.send({ db: LWW_DB, level: 'strict' }, [command])) ?? [];
+  const [answer] = (await connection?.send({ db: LWW_DB, level }, [command])) ?? [];
   connection?.close();
   return answer?.outcome === 'applied' ? answer.values : undefined;
 }

@@ -79,7 +79,8 @@ const FOR_EACH_KEY = `local replies = {}
 for i, key in ipairs(KEYS) do replies[i] = redis.call(ARGV[1], key, unpack(ARGV, 2)) end
 return replies`;
 
-const LEADERLESS_LEVELS: ReadonlySet<Level> = new Set([1, 'one', 'quorum', 'local_one', 'local_quorum']);
+/** The checkers must not learn this from the code that they check. */
+const LEADERLESS_LEVELS: ReadonlySet<Level> = new Set([1, 'one', 'sloppy', 'local_one', 'local_quorum']);
 
 /**
  * Matches the errors that a well-formed command may get. One of them, "the context is ahead", follows a clock jump: the
@@ -93,9 +94,13 @@ export function mayServeRequestWithoutLeader({ isPlain, level }: SimRequest): bo
   return isPlain && LEADERLESS_LEVELS.has(level);
 }
 
-/** The commands that put a connection into the state that the request needs. */
+/**
+ * The commands that put a connection into the state that the request needs. They do not name `quorum` where it is the
+ * default, so that the checkers judge the default.
+ */
 export function connectionSetupCommandsFor({ db, level }: Pick<SimRequest, 'db' | 'level'>): readonly RespCommand[] {
-  const levels = ['TORC.LEVEL', 'READ', levelText(level), 'WRITE', levelText(level)];
+  const name = level === 'quorum' && db !== SIBLING_VALUES_DB ? 'default' : levelText(level);
+  const levels = ['TORC.LEVEL', 'READ', name, 'WRITE', name];
   return [
     { args: ['SELECT', String(db)], parse: parseOk },
     { args: levels, parse: (reply) => (bulkStringsOf(reply)?.[0] === 'read' ? applied() : undefined) },

@@ -2,6 +2,7 @@
  * Scans a whole database while other clients write, and checks the result. Each page of the scan is fetched from a
  * random node.
  */
+import type { Level } from '@torc/base/consistency-level';
 import type { Reply } from '@torc/wire/resp/reply';
 import { isCollectionKey } from './collections/key-names.ts';
 import { CACHED_KEY_PREFIX } from './tracking/cached-keys.ts';
@@ -36,6 +37,7 @@ export async function scanDatabase(
   world: ClusterWorld,
   log: CallLog,
   random: SimRandom,
+  level: Level,
 ): Promise<ScanResult | undefined> {
   const invoked = log.now();
   const keys = new Set<string>();
@@ -44,7 +46,7 @@ export async function scanDatabase(
     const at = random.pick(world.members);
     const connection = at.member && at.connect();
     const step = { args: ['SCAN', cursor, 'COUNT', count], parse: parsePage };
-    const [page] = (await connection?.send({ db: LWW_DB, level: 'strict' }, [step])) ?? [];
+    const [page] = (await connection?.send({ db: LWW_DB, level }, [step])) ?? [];
     connection?.close();
     if (page?.outcome === 'applied') {
       for (const key of page.values.slice(1)) if (isLoggedKey(key)) keys.add(key);

@@ -7,9 +7,10 @@ import type { Level } from '@torc/base/consistency-level';
 import { FINAL_READ_CLIENT_NAME, type CompletedCall } from './call-log.ts';
 import { ClusterRun } from './cluster-run.ts';
 import { DC_LOSS_SCENARIO } from './scenarios/dc-loss.ts';
+import { LAST_NODE_SCENARIO } from './scenarios/last-node.ts';
 import type { ExpectedRequestOutcome, Scenario } from './scenarios/scenario.ts';
 
-export const SCENARIOS: readonly Scenario[] = [DC_LOSS_SCENARIO];
+export const SCENARIOS: readonly Scenario[] = [DC_LOSS_SCENARIO, LAST_NODE_SCENARIO];
 
 /**
  * Counts of request outcomes for one combination of scenario phase, client data centre, request kind and consistency

@@ -48,7 +48,7 @@ export interface MemberOverrides {
   readonly node?: Partial<NodeOptions>;
   readonly membership?: Pick<
     JoinRingOptions,
-    'drainMs' | 'hasReports' | 'leaderPlacement' | 'partitionsPerMember' | 'repairsVoters' | 'withoutMajority'
+    'drainMs' | 'hasReports' | 'leaderPlacement' | 'partitionsPerMember' | 'repairsVoters'
   >;
   readonly server?: SimServerSettings;
   /** Whether the member stores ACL users, and shares them with its peers. Default: false. */

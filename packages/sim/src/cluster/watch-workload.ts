@@ -20,6 +20,7 @@ export const ALL_READ_LEVELS: readonly Level[] = [
   1,
   'local_one',
   'local_quorum',
+  'sloppy',
   'quorum',
   'each_quorum',
   'two',

@@ -107,7 +107,7 @@ export const LATE_HINT_SCENARIOS: Readonly<Record<LateHintScenarioName, (stage: 
     const far = ring.world.replicasOf({ db, key }).filter((one) => one !== holder);
     ring.world.network.isolate(far.map(({ host }) => host));
     await ring.world.pass(FAILOVER_MS);
-    for (const level of ['quorum', 'one']) {
+    for (const level of ['quorum', 'sloppy', 'one']) {
       ring.expect('the reply to SET', await ask(leader, `SET ${key} 1`), 'OK');
       const reply = await ask(holder, `TORC.LEVEL WRITE ${level}`, 'FLUSHDB');
       if (reply === 'OK') ring.expect('the key after a flush', await ask(leader, `GET ${key}`), 'null');
@@ -130,7 +130,7 @@ export async function runLateHintScenario(
   const strand: Stage['strand'] = async (keys) => {
     const cut = world.network.isolate([holder.host]);
     if (reason !== 'just cut off') await world.pass(FAILOVER_MS);
-    const level = reason === 'just cut off' ? 'one' : 'quorum';
+    const level = reason === 'just cut off' ? 'one' : 'sloppy';
     const reply = await ask(holder, `TORC.LEVEL WRITE ${level}`, ...keys.map((key) => `SET ${key} old`));
     ring.expect('the reply to a hinted write', reply, 'OK');
     if (reason === 'down') holder.crash('process');

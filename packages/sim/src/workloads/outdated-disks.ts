@@ -108,7 +108,7 @@ export class OutdatedDiskRun {
     reverted.clock.jumpWall(-20_000);
     await world.settle(Promise.all([reverted.start(), holder.start()]));
     await world.pass(3000);
-    await this.#write(reverted, 'shared', 'once', 'quorum');
+    await this.#write(reverted, 'shared', 'once', 'sloppy');
     if (holder.running.leaders.hintCount !== 1) this.#violations.push('the hint has no second holder');
     const cut = world.network.isolate([reverted.host]);
     if ((this.#seed & 1) !== 0) await this.#restart(reverted);

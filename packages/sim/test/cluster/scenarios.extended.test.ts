@@ -4,6 +4,14 @@ import { test } from 'node:test';
 import { parsePlan } from '../../src/cluster/plan.ts';
 import { runScenario } from '../../src/cluster/scenario-run.ts';
 import { DC_LOSS_SCENARIO } from '../../src/cluster/scenarios/dc-loss.ts';
+import { LAST_NODE_SCENARIO } from '../../src/cluster/scenarios/last-node.ts';
+
+test('the last node rejects commands by default, and at sloppy takes writes and hands them off', async () => {
+  const { rows, violations } = await runScenario(LAST_NODE_SCENARIO);
+  assert.deepEqual(violations, []);
+  const during = rows.filter(({ phase }) => phase === 'during');
+  assert.ok(during.length === 4 && during.every(({ asked }) => asked > 5));
+});
 
 test('during the loss of a data centre, local_quorum works, each_quorum writes fail, and nothing is lost', async () => {
   // Use a quarter of the load. `npm run sim -- --scenario dc-loss` runs the full load.

@@ -107,7 +107,7 @@ export class NemesisClient implements TransactionClient, Disposable {
     } catch {
       return undefined;
     }
-    const level = this.isStrict ? 'strict' : 'quorum';
+    const level = this.isStrict ? 'strict' : 'sloppy';
     this.via = `:${port} ${level}`;
     const reply = await answerOf(connection, [['TORC.LEVEL', 'READ', level, 'WRITE', level]], REPLY_TIMEOUT_MS);
     if (Array.isArray(reply)) return (this.#connection = connection);

@@ -20,7 +20,7 @@ function isCounter(lane: number): boolean {
 
 /**
  * The set of commands that test clients send through Torc's client library, which supports GET, SET and DEL. These
- * commands are linearizable only at consistency level `strict`. At level `quorum`, they may be served by a sloppy
+ * commands are linearizable only at consistency level `strict`. At level `sloppy`, they may be served by a sloppy
  * quorum.
  */
 export const getSetDelCommandMix: CommandMix = ([a], value) =>
@@ -28,7 +28,7 @@ export const getSetDelCommandMix: CommandMix = ([a], value) =>
 
 /**
  * A mix of commands that are always executed by the partition's leader. This makes them linearizable at consistency
- * level `quorum` as well as `strict`.
+ * level `sloppy` as well as `strict`.
  */
 export const leaderExecutedCommandMix: CommandMix = ([a, b], value, lane) => {
   const writes = isCounter(lane)

@@ -10,7 +10,7 @@
  *    effect.
  * 2. In a `latest` (last-write-wins) database, a key must not hold the value of a superseded write. Write A is
  *    superseded if a write B started after A completed, and B is known to have taken effect. That is known if B was
- *    acknowledged, or if a read at consistency level `strict` returned B's value. A read at level `quorum` proves
+ *    acknowledged, or if a read at consistency level `strict` returned B's value. A read at level `sloppy` proves
  *    nothing, because it may use a sloppy quorum and return a write that ends up not being committed.
  * 3. A `siblings` database keeps concurrent values. If all writes carry causal contexts, an acknowledged value must
  *    either still be stored or be covered by the context of another write.
@@ -43,7 +43,7 @@ export type AnomalyKind =
   /** The key held a value that was never written to it, or whose write was rejected. */
   | 'forged'
   /**
-   * A stale read at consistency level `quorum`: the value had been overwritten before the read began. This is not a
+   * A stale read at consistency level `sloppy`: the value had been overwritten before the read began. This is not a
    * violation, because at that level the read or the write may have been served without a majority of replicas.
    */
   | 'behind'
@@ -103,7 +103,7 @@ interface Floor {
 export interface ReadFreshnessLowerBound {
   readonly isStrict: boolean;
   readonly strict: Readonly<Floor>;
-  readonly quorum: Readonly<Floor>;
+  readonly sloppy: Readonly<Floor>;
 }
 
 export class KeyHistory {
@@ -112,11 +112,11 @@ export class KeyHistory {
   readonly #byValue = new Map<string, RecordedWrite>();
   /**
    * The send times of the newest writes that a read starting now must observe, for each consistency level. `#strict`
-   * considers only the writes that a leader has acknowledged or returned to a reader. `#quorum` considers all
+   * considers only the writes that a leader has acknowledged or returned to a reader. `#sloppy` considers all
    * acknowledged writes.
    */
   readonly #strict: Floor = { any: 0, set: 0 };
-  readonly #quorum: Floor = { any: 0, set: 0 };
+  readonly #sloppy: Floor = { any: 0, set: 0 };
   readonly #disorder: StampDisorder;
 
   /**
@@ -174,29 +174,29 @@ export class KeyHistory {
    * the reply arrives, pass that result to the method `checkRead`, which checks the value that was read.
    */
   mark(isStrict: boolean): ReadFreshnessLowerBound {
-    return { isStrict, strict: { ...this.#strict }, quorum: { ...this.#quorum } };
+    return { isStrict, strict: { ...this.#strict }, sloppy: { ...this.#sloppy } };
   }
 
   /**
    * Checks the value that a read returned, and returns the anomaly if there is one. The second argument says how recent
    * the value must be. The caller obtains it from the method `mark` before sending the read.
    */
-  checkRead(found: ValueOrNull, { isStrict, strict, quorum }: ReadFreshnessLowerBound): ConsistencyAnomaly | undefined {
+  checkRead(found: ValueOrNull, { isStrict, strict, sloppy }: ReadFreshnessLowerBound): ConsistencyAnomaly | undefined {
     const write = found === null ? undefined : this.#byValue.get(found);
     if (found !== null && (write === undefined || write.outcome === 'rejected')) return this.#forged(found, 'a read');
     const isStale = isStrict && this.#isOutdated(write, strict);
-    const isBehind = !isStale && this.#isOutdated(write, quorum);
+    const isBehind = !isStale && this.#isOutdated(write, sloppy);
     if (write !== undefined && isStrict) this.#raise(write, true);
     if (!isStale && !isBehind) return undefined;
-    return isStale ? this.#outdated('stale', write, strict, strict) : this.#violation('behind', found, quorum);
+    return isStale ? this.#outdated('stale', write, strict, strict) : this.#violation('behind', found, sloppy);
   }
 
   /** Checks the final value, after all faults have healed. */
   checkFinalValue(found: ValueOrNull): ConsistencyAnomaly | undefined {
     const write = found === null ? undefined : this.#byValue.get(found);
     if (found !== null && (write === undefined || write.outcome === 'rejected')) return this.#forged(found, 'the key');
-    if (!this.#isOutdated(write, this.#quorum)) return undefined;
-    return this.#outdated('lost', write, this.#quorum, this.#strict);
+    if (!this.#isOutdated(write, this.#sloppy)) return undefined;
+    return this.#outdated('lost', write, this.#sloppy, this.#strict);
   }
 
   /**
@@ -221,7 +221,7 @@ export class KeyHistory {
   }
 
   #raise({ value, sent }: RecordedWrite, strictly: boolean): void {
-    for (const floor of strictly ? [this.#strict, this.#quorum] : [this.#quorum]) {
+    for (const floor of strictly ? [this.#strict, this.#sloppy] : [this.#sloppy]) {
       floor.any = Math.max(floor.any, sent);
       if (value !== null) floor.set = Math.max(floor.set, sent);
     }

@@ -1,5 +1,5 @@
 /**
- * The main client workload of the fault injection test. Clients at consistency levels `strict` and `quorum` contend for
+ * The main client workload of the fault injection test. Clients at consistency levels `strict` and `sloppy` contend for
  * a few keys. Each key is replaced by a new one after a few hundred operations. A key's kind determines its operations:
  *
  * - `set`: only SETs.
@@ -74,7 +74,7 @@ export class NemesisLoad {
   readonly counters: CounterHistory[] = [];
   readonly violations: ConsistencyAnomaly[] = [];
   readonly complaints: string[] = [];
-  /** Counts by operation, level and outcome, such as `write strict answered` or `read quorum rejected UNAVAILABLE`. */
+  /** Counts by operation, level and outcome, such as `write strict answered` or `read sloppy rejected UNAVAILABLE`. */
   readonly counts = new Map<string, number>();
   /** The longest duration of an operation that reached a node. */
   slowestMs = 0;
@@ -209,7 +209,7 @@ export class NemesisLoad {
 
   async #set(client: NemesisClient, { history }: NemesisKey, draw: Random): Promise<boolean> {
     const value = this.#value(draw);
-    // Clients at consistency level `quorum` mostly write with TORC.PUT instead of SET, because the reply to TORC.PUT
+    // Clients at consistency level `sloppy` mostly write with TORC.PUT instead of SET, because the reply to TORC.PUT
     // says whether the write went through a leader.
     const isPlain = client.isStrict || draw.below(4) === 0;
     const args = isPlain ? ['SET', history.key, value] : ['TORC.PUT', history.key, value, 'MET'];
@@ -265,7 +265,7 @@ export class NemesisLoad {
    * succeed.
    */
   #take(what: 'read' | 'write', client: NemesisClient, answer: CommandCallOutcome): Reply | undefined {
-    const level = client.isStrict ? 'strict' : 'quorum';
+    const level = client.isStrict ? 'strict' : 'sloppy';
     if (answer.kind === 'wrong') this.complaints.push(answer.text);
     const detail = 'code' in answer ? ` ${answer.code}` : '';
     const name = answer.kind === 'unreachable' ? 'unreachable' : `${what} ${level} ${answer.kind}${detail}`;

@@ -26,18 +26,18 @@ export interface NemesisReport {
   readonly isSound: boolean;
   /**
    * The number of anomalies of each kind. Two kinds are allowed and are not violations: `behind` (a stale read at
-   * `quorum`) and `reordered` (a write accepted without a leader took effect out of real-time order).
+   * `sloppy`) and `reordered` (a write accepted without a leader took effect out of real-time order).
    */
   readonly findings: Readonly<Record<AnomalyKind, number>>;
   readonly faults: Readonly<Record<string, FaultInjectionCounts>>;
   /** The faults that cannot be injected on this machine, with the reason. */
   readonly impossible: Readonly<Record<string, string>>;
   /**
-   * Counts of acknowledged writes. `strict` and `quorum` count them by consistency level. `hints` counts the `quorum`
+   * Counts of acknowledged writes. `strict` and `sloppy` count them by consistency level. `hints` counts the `sloppy`
    * writes that were accepted without a leader. `total` also includes the writes of the linearizability workload.
    */
-  readonly acknowledged: Readonly<Record<'total' | 'strict' | 'quorum' | 'hints', number>>;
-  readonly reads: { readonly strict: number; readonly quorum: number };
+  readonly acknowledged: Readonly<Record<'total' | 'strict' | 'sloppy' | 'hints', number>>;
+  readonly reads: { readonly strict: number; readonly sloppy: number };
   readonly unknown: number;
   readonly rejected: number;
   readonly answers: Readonly<Record<string, number>>;
@@ -119,7 +119,7 @@ export function nemesisReport(outcome: NemesisRunState): NemesisReport {
   for (const { fault } of load.violations) findings[fault] += 1;
   const violations = load.violations.filter(isForbiddenAnomaly);
   const crashes = ring.machines.flatMap((machine) => machine.crashes);
-  const [strict, quorum] = [load.count('write strict answered'), load.count('write quorum answered')];
+  const [strict, sloppy] = [load.count('write strict answered'), load.count('write sloppy answered')];
   const { calmMs, unprovoked } = outcome.trouble.elections;
   const large = { calls: Object.fromEntries(outcome.large.counts), violations: outcome.large.violations };
   const wrongData = [violations, load.complaints, disorders, outcome.queueViolations, large.violations];
@@ -133,10 +133,10 @@ export function nemesisReport(outcome: NemesisRunState): NemesisReport {
     findings,
     faults: Object.fromEntries(outcome.trouble.counts),
     impossible: outcome.impossible,
-    acknowledged: { total: strict + quorum + ordered.acknowledgedWrites, strict, quorum, hints: load.hints },
-    reads: { strict: load.count('read strict answered'), quorum: load.count('read quorum answered') },
-    unknown: load.count('write strict unknown') + load.count('write quorum unknown'),
-    rejected: load.count('write strict rejected') + load.count('write quorum rejected'),
+    acknowledged: { total: strict + sloppy + ordered.acknowledgedWrites, strict, sloppy, hints: load.hints },
+    reads: { strict: load.count('read strict answered'), sloppy: load.count('read sloppy answered') },
+    unknown: load.count('write strict unknown') + load.count('write sloppy unknown'),
+    rejected: load.count('write strict rejected') + load.count('write sloppy rejected'),
     answers: Object.fromEntries([...load.counts].sort(([a], [b]) => (a < b ? -1 : 1))),
     slowestMs: round(load.slowestMs),
     converge,
@@ -212,7 +212,7 @@ export type Row = readonly [string, string | number];
 function rowsOf(report: NemesisReport): Row[] {
   const { findings, acknowledged, reads, ordered, jobs, large, elections } = report;
   const calls = Object.entries(ordered.answered).map(([name, count]) => `${count} ${name}`);
-  const plain = `${acknowledged.strict} at strict, ${acknowledged.quorum} at quorum (${acknowledged.hints} said to be hints)`;
+  const plain = `${acknowledged.strict} at strict, ${acknowledged.sloppy} at sloppy (${acknowledged.hints} said to be hints)`;
   return [
     ['seed', report.seed],
     ['nodes', report.nodes],
@@ -221,7 +221,7 @@ function rowsOf(report: NemesisReport): Row[] {
     ...faultRows(report),
     ['acknowledged writes', acknowledged.total],
     ['plain writes', `${plain}; ${report.unknown} unknown, ${report.rejected} rejected`],
-    ['plain reads', `${reads.strict} at strict, ${reads.quorum} at quorum`],
+    ['plain reads', `${reads.strict} at strict, ${reads.sloppy} at sloppy`],
     ['ordered calls', `${calls.join(', ')}; ${ordered.unknown} unknown`],
     ['jobs', `${jobs.pushed} pushed and ${jobs.taken} taken in ${jobs.queues} queues; ${jobs.unknown} calls unknown`],
     ...Object.entries(large.calls).map(
@@ -247,7 +247,7 @@ function rowsOf(report: NemesisReport): Row[] {
     ['elections without a fault', `${elections.unprovoked.length} in ${elections.calmSeconds} s of calm`],
     ['missed bounds', report.missedBounds.length],
     ['crashes', report.crashes.length],
-    ['allowed', `${findings.behind} behind at quorum, ${findings.reordered} reordered by stamps`],
+    ['allowed', `${findings.behind} behind at sloppy, ${findings.reordered} reordered by stamps`],
     ['verdict', report.isSound ? 'sound' : 'VIOLATED'],
   ];
 }

@@ -81,7 +81,7 @@ async function runLoadWithFaults(cast: RunParts, options: NemesisOptions): Promi
   large.begin();
   trouble.begin();
   const { troubles = 0, writes = 0 } = options.least ?? {};
-  const plainWrites = (): number[] => [load.count('write strict answered'), load.count('write quorum answered')];
+  const plainWrites = (): number[] => [load.count('write strict answered'), load.count('write sloppy answered')];
   const isEnough = (): boolean =>
     (writes === 0 || options.large.clients === 0 || large.hasAnswers) &&
     trouble.struck >= troubles &&

@@ -72,12 +72,12 @@ transcript('A failover', async (ring) => {
 });
 
 transcript('A hint is handed over', async (ring) => {
+  const ask = ring.connect('n3');
+  await ask('TORC.LEVEL WRITE sloppy');
   const cut = ring.world.network.isolate(['n3'], 'refuse');
   ring.world.network.reset(['n3']);
   await ring.world.pass(100);
-  await ring.show('n3 is cut off from the others.', async () =>
-    assert.equal(await ring.connect('n3')('SET colour blue'), 'OK'),
-  );
+  await ring.show('n3 is cut off from the others.', async () => assert.equal(await ask('SET colour blue'), 'OK'));
   assert.equal(await ring.connect('n1')('EXISTS colour'), '0');
   await ring.world.pass(200);
   cut.heal();
@@ -88,6 +88,8 @@ transcript('A hint is handed over', async (ring) => {
 transcript(
   'n4 writes for n2 and hands back',
   async (ring) => {
+    const ask = ring.connect('n1');
+    await ask('TORC.LEVEL WRITE sloppy');
     for (const name of ['n2', 'n3'] as const) ring.killAfter(0, name);
     await ring.world.pass(2000);
     const said = new Set<string>();
@@ -96,7 +98,7 @@ transcript(
       messageLines(bytes).filter((line) => /hint|colour|fetched/.test(line) && isNew(`${from} ${to} ${line}`)),
     );
     await ring.show('n2 and n3 are down. n1 finds no majority, and n4 stands in.', async () =>
-      assert.equal(await ring.connect('n1')('SET colour blue'), 'OK'),
+      assert.equal(await ask('SET colour blue'), 'OK'),
     );
     ring.killAfter(100, 'n1');
     await ring.show('Now only n4 has the write.', () => ring.world.pass(200));

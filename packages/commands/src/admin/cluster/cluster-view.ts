@@ -3,6 +3,7 @@
  * `led-slots.ts` chooses the masters.
  */
 import { isIpAddress } from '@torc/base/address';
+import { type Level, mayRunWithoutLeader } from '@torc/base/consistency-level';
 import type { SlotRange } from '@torc/control/ring-api';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import type { ReplyRenderer } from '../../render.ts';
@@ -150,9 +151,10 @@ export const STANDALONE_CLUSTER_INFO: ClusterInfoFields = {
 
 /**
  * The cluster fields of CLUSTER INFO and INFO. A slot is `fail` while no majority of its replicas is up, and `pfail`
- * during an election. As in Redis, `cluster_size` counts the masters that have slots.
+ * during an election. As in Redis, `cluster_size` counts the masters that have slots. `level` is the client's write
+ * level.
  */
-export function clusterInfoFields(host: AdminRingAccess, db: number): ClusterInfoFields {
+export function clusterInfoFields(host: AdminRingAccess, db: number, level: Level): ClusterInfoFields {
   const { ring } = host;
   const slots = ring.slots(db);
   const up = ring.members.filter(({ actor }) => !ring.isDown(actor)).length;
@@ -161,10 +163,10 @@ export function clusterInfoFields(host: AdminRingAccess, db: number): ClusterInf
     slots.filter(({ replicas }) => 2 * replicas.filter((actor) => !ring.isDown(actor)).length <= replicas.length),
   );
   const served = servedSlots(host, db);
-  // The ioredis client does not connect while `cluster_state` is `fail`. Report `ok` as long as GET and SET work on all
-  // slots, even if some slots are served without a majority of their replicas.
+  // The ioredis client does not connect while `cluster_state` is `fail`. Report `ok` as long as commands work on all
+  // slots, be it after an election or without a majority.
   const isCovered = slots.every(({ replicas }) => replicas.some((actor) => !ring.isDown(actor)));
-  const isOk = served === SLOTS || (ring.servesWithoutMajority && isCovered);
+  const isOk = served === SLOTS || (isCovered && (failed === 0 || mayRunWithoutLeader(level)));
   return {
     cluster_enabled: 1,
     cluster_state: isOk ? 'ok' : 'fail',

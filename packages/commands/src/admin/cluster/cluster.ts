@@ -1,6 +1,7 @@
 /** CLUSTER: describes key placement in Redis Cluster terms. A standalone node owns all slots. */
 import { ringPositionOf, slotOf } from '@torc/base/position';
 import { renderError } from '../../render.ts';
+import { writeLevelIn } from '../../routing/levels.ts';
 import { redisNodeId } from '../admin-ring.ts';
 import type { AdminContainerCommand, AdminCommandRow, AdminSubcommand } from '../admin-server.ts';
 import { advertisedStandaloneAddress, standaloneTlsPort, withTlsPortsIfClientUsesTls } from './client-addresses.ts';
@@ -49,7 +50,7 @@ export const cluster: AdminContainerCommand = {
         else call.reply.error(DISABLED);
       },
       onRing(call, _ring, host) {
-        const lines = clusterInfoText(clusterInfoFields(host, call.db));
+        const lines = clusterInfoText(clusterInfoFields(host, call.db, writeLevelIn(call, call.db)));
         return Promise.resolve((reply) => reply.verbatim(lines));
       },
     },

@@ -36,6 +36,7 @@ function nodeSections(
   const uptimeSeconds = Math.max(0, Math.floor((node.wallMs() - info.startedWallMs) / 1000));
   const { os, archBits } = info.platform();
   const zone = availabilityZone(info);
+  const cluster = host && mode === 'cluster' && clusterInfoFields(host, 0, node.levels.of(0).write);
   return [
     {
       title: 'Server',
@@ -82,7 +83,7 @@ function nodeSections(
     { title: 'Commandstats', isExtra: true, fields: commandStats(info) },
     { title: 'Latencystats', isExtra: true, fields: latencyStats(info) },
     { title: 'Errorstats', fields: errorStats(info) },
-    { title: 'Cluster', fields: host && mode === 'cluster' ? clusterInfoFields(host, 0) : { cluster_enabled: 0 } },
+    { title: 'Cluster', fields: cluster || { cluster_enabled: 0 } },
     { title: 'Keyspace', fields: keyspace(node, keysByDb) },
     torcSection(node, figures, info, host),
   ];

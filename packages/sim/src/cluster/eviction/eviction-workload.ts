@@ -125,7 +125,7 @@ export class EvictionWorkload {
     const [key, value] = [`k${random.below(CACHED_KEYS)}`, this.#newValue(random.pick([10, 100, 400]))];
     const expiry = this.#isVolatile || random.chance(0.2) ? ['EX', TTL_SECONDS] : [];
     // At `quorum` the write may become a hint.
-    const level = random.pick(['quorum', 'strict'] as const);
+    const level = random.pick(['sloppy', 'strict'] as const);
     return this.#write({ db: this.#db, value, level, read: ['GET', key] }, [['SET', key, value, ...expiry]], random);
   }
 

@@ -51,9 +51,9 @@ export class CachingConnection {
     const onMessage = (items: readonly Reply[]): void => this.#invalidate(items.at(-1) as readonly Uint8Array[] | null);
     const levels = [
       'READ',
-      random.pick(['quorum', 'quorum', 'strict', 'one']),
+      random.pick(['quorum', 'sloppy', 'strict', 'one']),
       'WRITE',
-      random.pick(['quorum', 'quorum', 'one']),
+      random.pick(['quorum', 'sloppy', 'one']),
     ];
     this.#random = random;
     this.#observer = observer;

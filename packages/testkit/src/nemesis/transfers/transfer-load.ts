@@ -53,7 +53,7 @@ export type CallCounts = Record<'acknowledged' | 'aborted' | 'rejected' | 'unkno
 export interface TransferLoadOptions {
   readonly ports: readonly number[];
   readonly random: Random;
-  /** Half of them use the level `strict`, and half `quorum`. */
+  /** Half of them use the level `strict`, and half `sloppy`. */
   readonly clients: number;
   /** The mean pause between a client's calls. */
   readonly thinkMs: number;
@@ -167,7 +167,7 @@ export class TransferLoad {
     teller.sentTransfers += 1;
     this.#transfers.set(id, transfer);
 
-    // At `quorum`, a read after WATCH may be stale, so only the strict clients compute balances themselves.
+    // At `sloppy`, a read after WATCH may be stale, so only the strict clients compute balances themselves.
     const styles = client.isStrict ? (['watch', 'watch', 'script'] as const) : (['script', 'script', 'multi'] as const);
     const usesSecondDb = from.db === SECOND_DB || to.db === SECOND_DB;
     const kind = usesSecondDb ? 'two databases' : (styles[random.below(styles.length)] as CallKind);
