@@ -1,4 +1,5 @@
 /** The options of the network client, and the code that validates them and connects to a ring. */
+import { checkTimeoutMs } from './api/call.ts';
 import { TorcError } from './api/errors.ts';
 import type { Level } from '@torc/base/consistency-level';
 import { checkConsistencyLevel } from './api/levels.ts';
@@ -61,23 +62,23 @@ export interface ConnectOptions {
 }
 
 export const CONNECT_OPTIONS: KnownOptions<ConnectOptions> = {
-  nodes: 'other',
-  url: 'other',
+  nodes: 'array',
+  url: 'string',
   discover: 'boolean',
-  zone: 'other',
-  user: 'other',
-  password: 'other',
-  passwordFile: 'other',
+  zone: 'string',
+  user: 'string',
+  password: 'string',
+  passwordFile: 'string',
   tls: 'other',
   bucket: 'other',
   readLevel: 'other',
   writeLevel: 'other',
-  timeoutMs: 'other',
+  timeoutMs: 'number',
   ids: 'boolean',
   retryBlindWrites: 'boolean',
 };
 
-export const TLS_OPTIONS: KnownOptions<TlsOptions> = { ca: 'other', cert: 'other', key: 'other', serverName: 'other' };
+export const TLS_OPTIONS: KnownOptions<TlsOptions> = { ca: 'other', cert: 'other', key: 'other', serverName: 'string' };
 
 /** The default timeout of a call. Published in `docs/reference/limits.md`. */
 const DEFAULT_TIMEOUT_MS = 5000;
@@ -96,15 +97,16 @@ export async function connectOnPlatform(
   const { nodes = url === undefined ? [] : [formatHostPort(url.host, url.port)] } = options;
   const bucket = databaseNumberOf(options.bucket === undefined ? (url?.bucket ?? 0) : options.bucket);
   const { user = url?.user, password = url?.password, tls = url?.isTls ?? false } = options;
-  const { readLevel, writeLevel, timeoutMs = DEFAULT_TIMEOUT_MS } = options;
+  const { readLevel, writeLevel } = options;
+  const timeoutMs = checkTimeoutMs(options.timeoutMs ?? DEFAULT_TIMEOUT_MS);
   const zone = options.zone ?? undefined;
   if (nodes.length === 0 || !nodes.every((address) => Number(ADDRESS.exec(address)?.[1]) < 65_536)) {
     throw new TorcError('invalid', 'no valid server address: pass nodes as host:port, pass a url, or set TORC_URL');
   }
   if (url?.isTls === true && tls === false)
     throw new TorcError('invalid', 'a rediss:// URL requires TLS, but the option tls is false');
-  if (zone !== undefined && typeof zone !== 'string')
-    throw new TorcError('invalid', 'the option zone must be a string');
+  if (zone !== undefined && options.discover === false)
+    throw new TorcError('invalid', 'the option zone has no effect if discover is false: omit one of them');
   for (const level of [readLevel, writeLevel]) if (level !== undefined) checkConsistencyLevel(level);
   const setup = connectionSetupOf({ user, password, tls: tls === true ? {} : tls || undefined }, bucket);
   const hasLogin = (user ?? password) !== undefined;

@@ -3,8 +3,8 @@ import process from 'node:process';
 import type { Store } from '@torc/client/api/store';
 import { CONNECT_OPTIONS, connectOnPlatform, type ConnectOptions, TLS_OPTIONS } from '@torc/client/connect';
 import { TorcError } from '@torc/client/api/errors';
-import { warnOfIgnoredOptions } from '@torc/client/api/options';
-import { warnOnce } from '@torc/client/api/warnings';
+import { checkOptions } from '@torc/client/api/options';
+import { parseRedisUrl } from '@torc/client/connection/redis-url';
 import { NODE_JS_PLATFORM, tlsContextOf } from '@torc/client/socket';
 import { readPasswordFile, TextFileError } from '@torc/server/process/text-file';
 
@@ -13,22 +13,28 @@ import { readPasswordFile, TextFileError } from '@torc/server/process/text-file'
  * topology changes. A string argument is short for `{ url }`.
  */
 export async function connect(options: ConnectOptions | string = {}): Promise<Store> {
-  const { passwordFile, ...given }: ConnectOptions = typeof options === 'string' ? { url: options } : options;
-  if (arguments[1] !== undefined) {
-    warnOnce('TORC_IGNORED_OPTION', 'connect ignores its second argument: use connect({ url, ...options })');
-  }
-  if (typeof options !== 'string') warnOfIgnoredConnectOptions(options);
+  if (arguments[1] !== undefined) throw new TorcError('invalid', 'connect takes one argument: { url, ...options }');
+  const { passwordFile, ...given }: ConnectOptions = typeof options === 'string' ? { url: options } : checked(options);
   const url = given.url ?? (given.nodes === undefined ? process.env['TORC_URL'] || undefined : undefined);
   const password = given.password ?? (passwordFile === undefined ? undefined : passwordIn(passwordFile));
   if (typeof given.tls === 'object') tlsContextOf(given.tls);
   return connectOnPlatform(NODE_JS_PLATFORM, { ...given, url, password });
 }
 
-function warnOfIgnoredConnectOptions(options: ConnectOptions): void {
-  // The result of `listen` may be passed as it is. Its URL has the same host and port.
-  const checked = options.url === undefined ? options : { ...options, host: undefined, port: undefined };
-  warnOfIgnoredOptions('connect', checked, CONNECT_OPTIONS);
-  if (typeof options.tls === 'object') warnOfIgnoredOptions("connect's tls", options.tls, TLS_OPTIONS);
+function checked(given: ConnectOptions): ConnectOptions {
+  const options = withoutAddressOfUrl(given);
+  checkOptions('connect', options, CONNECT_OPTIONS);
+  if (typeof (options.tls ?? false) !== 'boolean') checkOptions("connect's tls", options.tls, TLS_OPTIONS);
+  if (typeof options.password === 'string' && typeof options.passwordFile === 'string')
+    throw new TorcError('invalid', 'the options password and passwordFile cannot be used together');
+  return options;
+}
+
+/** The result of `listen` may be passed as it is. Its `host` and `port` only repeat its URL. */
+function withoutAddressOfUrl(options: ConnectOptions): ConnectOptions {
+  const { host, port, ...others }: ConnectOptions & { host?: unknown; port?: unknown } = { ...options };
+  const url = typeof others.url === 'string' ? parseRedisUrl(others.url) : undefined;
+  return url !== undefined && host === url.host && port === url.port ? others : options;
 }
 
 function passwordIn(path: string): string {
@@ -68,6 +74,7 @@ export type { Store };
 export type { IncrementOptions, Transaction } from '@torc/client/api/views/atomic/transaction';
 export type { WatchOptions } from '@torc/client/api/key-wait';
 export type {
+  ClearOptions,
   EntriesOptions,
   JsonPutOptions,
   JsonView,

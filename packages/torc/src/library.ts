@@ -35,6 +35,7 @@ export type { Message, Subscription } from '@torc/client/api/subscription';
 export type { IncrementOptions, Transaction } from '@torc/client/api/views/atomic/transaction';
 export type { WatchOptions } from '@torc/client/api/key-wait';
 export type {
+  ClearOptions,
   EntriesOptions,
   JsonPutOptions,
   JsonView,

@@ -23,7 +23,7 @@ export interface StepOptions extends CallOptions {
   readonly deadline?: { readonly endMs: number };
 }
 
-export const CALL_OPTIONS: KnownOptions<CallOptions> = { level: 'other', timeoutMs: 'other', signal: 'other' };
+export const CALL_OPTIONS: KnownOptions<CallOptions> = { level: 'other', timeoutMs: 'number', signal: 'signal' };
 
 export interface CallTimeoutClock {
   monotonicMs(): number;

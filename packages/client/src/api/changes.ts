@@ -18,10 +18,10 @@ export interface ChangesOptions extends Pick<CallOptions, 'timeoutMs'> {
 }
 
 export const CHANGES_OPTIONS: KnownOptions<ChangesOptions> = {
-  cursor: 'other',
-  onRetry: 'other',
-  timeoutMs: 'other',
-  signal: 'other',
+  cursor: 'string',
+  onRetry: 'function',
+  timeoutMs: 'number',
+  signal: 'signal',
 };
 
 /** The options of `Store.startFeed`. */
@@ -30,7 +30,7 @@ export interface FeedOptions extends CallOptions {
   readonly keepSeconds?: number | undefined;
 }
 
-export const FEED_OPTIONS: KnownOptions<FeedOptions> = { keepSeconds: 'other', ...CALL_OPTIONS };
+export const FEED_OPTIONS: KnownOptions<FeedOptions> = { keepSeconds: 'number', ...CALL_OPTIONS };
 
 export interface FollowedKeys<Change> extends Pick<FeedSource<Change>, 'fetch'> {
   readonly calls: StoreCalls;
@@ -44,18 +44,21 @@ export function changesOf<Change>(
   { cursor, onRetry, signal: callersSignal, timeoutMs }: ChangesOptions,
   prepare: (options: CallOptions) => FollowedKeys<Change>,
 ): AsyncGenerator<ChangePage<Change>, void, undefined> {
-  return endlessIteration(callersSignal, async function* (signal) {
-    const options = { signal, ...(timeoutMs !== undefined && { timeoutMs }) };
-    // A copy of a key could be older than the entry that names it.
-    const followed = prepare({ ...options, level: 'strict' });
+  async function* pages(
+    followed: FollowedKeys<Change>,
+    options: CallOptions,
+  ): AsyncGenerator<ChangePage<Change>, void> {
     if (followed.calls.isClosed) throw closedError();
-    if (cursor !== undefined && typeof cursor !== 'string')
-      throw new TorcError('invalid', 'the cursor must be a string');
     try {
-      yield* followFeed({ ...sourceOf(followed, options), onRetry }, cursor);
+      yield* followFeed({ ...sourceOf(followed, options), onRetry }, cursor ?? undefined);
     } catch (error) {
       if (!isEndOfIteration(error, followed.calls)) throw error;
     }
+  }
+  return endlessIteration(callersSignal, (signal) => {
+    const options = { signal, ...(timeoutMs !== undefined && { timeoutMs }) };
+    // A copy of a key could be older than the entry that names it.
+    return pages(prepare({ ...options, level: 'strict' }), options);
   });
 }
 

@@ -3,10 +3,10 @@ import { compareBytes, concatBytes, readU32 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { CALL_OPTIONS, type CallOptions } from './call.ts';
 import { indexProgressOf, TorcError } from './errors.ts';
-import type { KnownOptions } from './options.ts';
+import { checkArguments, type KnownOptions } from './options.ts';
 import type { ScriptValue } from './script-value.ts';
 import type { StoreCalls } from './store-calls.ts';
-import { type Bound, BOUNDS_OPTIONS, type Bounds, parseBounds } from './views/bounds.ts';
+import { type Bound, type Bounds, parseBounds } from './views/bounds.ts';
 import { countWord } from './views/command-words.ts';
 import { bytesIn, listIn } from './views/replies.ts';
 
@@ -22,13 +22,11 @@ export interface ListingOptions extends CallOptions {
   readonly onIndexProgress?: ((percent: number) => void) | undefined;
 }
 
-export const LISTING_OPTIONS: KnownOptions<ListingOptions & Bounds & { readonly prefix?: string }> = {
-  prefix: 'other',
+export const LISTING_OPTIONS: KnownOptions<ListingOptions> = {
   reverse: 'boolean',
-  limit: 'other',
-  cursor: 'other',
-  onIndexProgress: 'other',
-  ...BOUNDS_OPTIONS,
+  limit: 'number',
+  cursor: 'string',
+  onIndexProgress: 'function',
   ...CALL_OPTIONS,
 };
 
@@ -131,6 +129,13 @@ export class KeyRange {
     return Buffer.concat([check, key.subarray(this.#prefix.length)]).toString('base64url');
   }
 
+  /** Whether a key with the prefix is within the bounds. */
+  includes(key: Uint8Array): boolean {
+    const isWithin = (bound: KeyBound, sign: number): boolean =>
+      bound === undefined || sign * compare(key, bound.value) >= Number(bound.isExclusive);
+    return isWithin(this.#lower, 1) && isWithin(this.#upper, -1);
+  }
+
   #keyOfCursor(cursor: string): Uint8Array {
     const bytes = typeof cursor === 'string' ? Buffer.from(cursor, 'base64url') : Buffer.alloc(0);
     const key = concatBytes([this.#prefix, bytes.subarray(CHECK_BYTES)]);
@@ -207,7 +212,8 @@ export function listingOf<T, Name>(
     cursor = () => undefined;
   }
   const listing = items();
-  const toArray = async (): Promise<T[]> => {
+  const toArray = async (...args: unknown[]): Promise<T[]> => {
+    checkArguments('toArray', args, 0);
     const all: T[] = [];
     for await (const item of listing) all.push(item);
     return all;
@@ -218,21 +224,22 @@ export function listingOf<T, Name>(
   }) as Listing<T>;
 }
 
-/** Yields pages of the keys that hold strings: in order if the nodes can list them so, and otherwise from a scan. */
-export async function* pagesOfStrings(
+/** Yields pages of the keys in a range: in order if the nodes can list them so, and otherwise from a scan. */
+export async function* pagesOfKeys(
   calls: StoreCalls,
-  prefix: Uint8Array,
-  given: CallOptions,
+  request: KeyRangeRequest<string>,
 ): AsyncGenerator<readonly Uint8Array[], void, undefined> {
-  const options: CallOptions = Object.fromEntries(Object.entries(given).filter(([name]) => name in CALL_OPTIONS));
-  const range = KeyRange.of(calls, { prefix, type: 'string', options, keyOf: (key: Uint8Array) => key });
+  const { prefix, type, options } = request;
+  const range = KeyRange.of(calls, request);
+  if (range.isAtEnd) return;
   const refused = (error: unknown): undefined => {
     if (!(error instanceof TorcError) || error.code === 'closed' || error.code === 'aborted') throw error;
   };
   // Without a prefix, an index would save nothing.
   const first = prefix.length === 0 ? undefined : await range.nextPage(PAGE_KEYS, false).catch(refused);
-  if (first === undefined) yield* calls.pages(prefix, options, 'string');
-  else {
+  if (first === undefined) {
+    for await (const keys of calls.pages(prefix, options, type)) yield keys.filter((key) => range.includes(key));
+  } else {
     yield first;
     while (!range.isAtEnd) yield await range.nextPage();
   }

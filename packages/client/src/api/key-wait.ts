@@ -8,7 +8,7 @@ import type { CallOptions } from './call.ts';
 import { cancellable } from './cancellable.ts';
 import { Deadline } from './deadline.ts';
 import { isTransient, TorcError } from './errors.ts';
-import { type KnownOptions, warnOfIgnoredOptions } from './options.ts';
+import type { KnownOptions } from './options.ts';
 import { closedError, type StoreCalls } from './store-calls.ts';
 
 /** Intervals between reads, with and without reports of changes. Published in `docs/reference/limits.md`. */
@@ -26,7 +26,7 @@ export interface WatchOptions extends Pick<CallOptions, 'level'> {
   readonly signal?: AbortSignal;
 }
 
-export const WATCH_OPTIONS: KnownOptions<WatchOptions> = { level: 'other', signal: 'other' };
+export const WATCH_OPTIONS: KnownOptions<WatchOptions> = { level: 'other', signal: 'signal' };
 
 export class KeyWait {
   readonly #calls: StoreCalls;
@@ -135,7 +135,6 @@ export function watchKey<T>(
   prepare: () => Watched<T>,
   options: WatchOptions,
 ): AsyncGenerator<T | undefined, void, undefined> {
-  warnOfIgnoredOptions('watch', options, WATCH_OPTIONS);
   return endlessIteration(options.signal, (signal) => valuesOf(prepare(), { ...options, signal }));
 }
 
@@ -147,10 +146,11 @@ export function endlessIteration<T>(
   const controller = new AbortController();
   const abort = (): void => controller.abort();
   async function* values(): AsyncGenerator<T, void, undefined> {
+    const items = begin(controller.signal);
     if (signal?.aborted === true) abort();
     signal?.addEventListener('abort', abort);
     try {
-      yield* begin(controller.signal);
+      yield* items;
     } finally {
       signal?.removeEventListener('abort', abort);
     }

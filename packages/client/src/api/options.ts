@@ -1,12 +1,39 @@
-/** Warns of options that a call ignores. The compiler finds them only in TypeScript, and only in object literals. */
-import { warnOnce } from './warnings.ts';
+/**
+ * Refuses the arguments and options that a call would ignore. The compiler finds them only in TypeScript, and unknown
+ * options only in object literals.
+ */
+import { TorcError } from './errors.ts';
 
-/** The options of a call. The type makes the compiler keep such a table complete. */
-export type KnownOptions<Options> = {
-  readonly [Name in keyof Options]-?: NonNullable<Options[Name]> extends boolean ? 'boolean' : 'other';
+/** The types that are checked here. The call itself validates an option of the kind `other`, and all ranges. */
+type Kind = 'boolean' | 'number' | 'string' | 'function' | 'array' | 'signal';
+
+const KINDS: Readonly<Record<Kind, { readonly text: string; has(value: unknown): boolean }>> = {
+  boolean: { text: 'true or false', has: (value) => typeof value === 'boolean' },
+  number: { text: 'a number', has: (value) => typeof value === 'number' },
+  string: { text: 'a string', has: (value) => typeof value === 'string' },
+  function: { text: 'a function', has: (value) => typeof value === 'function' },
+  array: { text: 'an array', has: (value) => Array.isArray(value) },
+  signal: { text: 'an AbortSignal', has: (value) => 'aborted' in Object(value) },
 };
 
-type OptionTable = Readonly<Record<string, 'boolean' | 'other'>>;
+type KindOf<Value> = [Value] extends [boolean]
+  ? 'boolean'
+  : [Value] extends [number]
+    ? 'number'
+    : [Value] extends [string]
+      ? 'string'
+      : [Value] extends [(...args: never[]) => unknown]
+        ? 'function'
+        : [Value] extends [readonly unknown[]]
+          ? 'array'
+          : [Value] extends [AbortSignal]
+            ? 'signal'
+            : 'other';
+
+/** The options of a call. The type makes the compiler keep such a table complete. */
+export type KnownOptions<Options> = { readonly [Name in keyof Options]-?: KindOf<NonNullable<Options[Name]>> };
+
+export type OptionTable = Readonly<Record<string, Kind | 'other'>>;
 
 /** The names that other libraries have for our options, in lower case and without separators. */
 const SYNONYMS: Readonly<Record<string, RegExp>> = {
@@ -33,26 +60,40 @@ const ELSEWHERE: Readonly<Record<string, string>> = {
   expiresInMs: 'pass expiresInMs to the put of a whole key, or call expire on a view',
 };
 
-/** Warns once of each option that `known` lacks. `call` names the function in the warning. */
-export function warnOfIgnoredOptions(call: string, options: unknown, known: OptionTable): void {
-  if (options === undefined || options === null) return;
-  if (typeof options !== 'object' || Array.isArray(options)) {
-    return warn(`${call} ignores an argument that is not an object of options: ${listOf(known)}`);
-  }
-  for (const name in options) {
-    const value = (options as Record<string, unknown>)[name];
-    if (value === undefined || value === null) continue;
-    if (!Object.hasOwn(known, name)) {
-      // The argument may be data that was passed by mistake, so its names are quoted and shortened.
-      warn(`${call} ignores the option ${JSON.stringify(name.slice(0, 64))}: ${adviceFor(name, known)}`);
-    } else if (known[name] === 'boolean' && typeof value !== 'boolean') {
-      warn(`the option ${name} of ${call} may be ignored, because it is neither true nor false`);
-    }
+/**
+ * Throws `invalid` unless `args` are at most `count` arguments, followed by the options in `known` if the call has
+ * those. An argument that is `undefined` counts as absent.
+ */
+export function checkArguments(call: string, args: ArrayLike<unknown>, count: number, known?: OptionTable): void {
+  for (let at = count; at < args.length; at += 1) {
+    if (args[at] === undefined) continue;
+    if (at === count && known !== undefined) checkOptions(call, args[at], known);
+    else throw new TorcError('invalid', `${call} takes ${signatureOf(count, known)}, but has received ${args.length}`);
   }
 }
 
-function warn(text: string): void {
-  warnOnce('TORC_IGNORED_OPTION', text);
+/** An unknown option is refused even if it is `undefined`, because the mistake is in its name. */
+export function checkOptions(call: string, options: unknown, known: OptionTable): void {
+  // A Date, a Set or a RegExp has no properties, and would pass for empty options.
+  if (Object.prototype.toString.call(options) !== '[object Object]')
+    throw new TorcError('invalid', `${call} expects an object of options: ${listOf(known)}`);
+  for (const name in options as object) {
+    if (!Object.hasOwn(known, name)) {
+      // The argument may be data that was passed by mistake, so its names are quoted and shortened.
+      const quoted = JSON.stringify(name.slice(0, 64));
+      throw new TorcError('invalid', `${call} has no option ${quoted}: ${adviceFor(name, known)}`);
+    }
+    const kind = known[name] ?? 'other';
+    const value = (options as Record<string, unknown>)[name];
+    if (kind !== 'other' && value !== undefined && value !== null && !KINDS[kind].has(value))
+      throw new TorcError('invalid', `the option ${name} of ${call} must be ${KINDS[kind].text}`);
+  }
+}
+
+function signatureOf(count: number, known: OptionTable | undefined): string {
+  const total = known === undefined ? count : count + 1;
+  const text = total === 0 ? 'no arguments' : total === 1 ? 'one argument' : `${total} arguments`;
+  return known === undefined ? text : `${text}, including its options`;
 }
 
 function adviceFor(given: string, known: OptionTable): string {
@@ -66,6 +107,5 @@ function adviceFor(given: string, known: OptionTable): string {
 }
 
 function listOf(known: OptionTable): string {
-  const names = Object.keys(known);
-  return names.length === 0 ? 'it has no options' : `its options are ${names.join(', ')}`;
+  return `its options are ${Object.keys(known).join(', ')}`;
 }

@@ -11,16 +11,27 @@
  */
 import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
 import { bytesOf, bytesToMapKey, type Bytes, type NodeBuffer } from './bytes.ts';
-import type { CallOptions } from './call.ts';
+import { CALL_OPTIONS, type CallOptions } from './call.ts';
 import { Context } from './context.ts';
 import type { Applied, Reading } from './driver.ts';
 import { TorcError } from './errors.ts';
+import { checkArguments, type KnownOptions } from './options.ts';
 import { resolveSiblingsToSingleValue, type GetOptions, type PutOptions, type Store } from './store.ts';
+import { EXPIRY_OPTIONS } from './views/backend.ts';
 
 /**
  * Maximum number of keys in a session; calls on further keys fail with `busy`. Published in `docs/reference/limits.md`.
  */
 export const MAX_SESSION_KEYS = 65_536;
+
+const GET_OPTIONS: KnownOptions<GetOptions> = { resolver: 'function', ...CALL_OPTIONS };
+const DELETE_OPTIONS: KnownOptions<Omit<CallOptions, 'level'>> = { timeoutMs: 'number', signal: 'signal' };
+const PUT_OPTIONS: KnownOptions<Omit<PutOptions, 'level'>> = {
+  context: 'other',
+  id: 'other',
+  ...EXPIRY_OPTIONS,
+  ...DELETE_OPTIONS,
+};
 
 interface KeyState {
   readonly seen: Context;
@@ -43,12 +54,14 @@ export class Session {
 
   /** Like `Store.get`, with the session's guarantees. */
   async get(key: Bytes, options: GetOptions = {}): Promise<NodeBuffer | undefined> {
+    checkArguments("a session's get", arguments, 1, GET_OPTIONS);
     const { resolver, ...others } = options;
     return resolveSiblingsToSingleValue(await this.read(key, others), resolver);
   }
 
   /** Like `Store.read`, with the session's guarantees. */
   async read(key: Bytes, options: CallOptions = {}): Promise<Reading> {
+    checkArguments("a session's read", arguments, 1, CALL_OPTIONS);
     const name = this.#admit(key);
     const isStrict = this.#keys.get(name)?.isStrict === true;
     let reading = await this.#store.read(key, isStrict ? { ...options, level: 'strict' } : options);
@@ -73,6 +86,7 @@ export class Session {
 
   /** Like `Store.put`, always at level `strict`. */
   async put(key: Bytes, value: Bytes, options: Omit<PutOptions, 'level'> = {}): Promise<Applied> {
+    checkArguments("a session's put", arguments, 2, PUT_OPTIONS);
     const name = this.#admit(key);
     // Record that later reads of this key must use level `strict`. Do so before sending the write, because a write that
     // fails with the code `unknown` may still have been applied.
@@ -82,6 +96,7 @@ export class Session {
 
   /** Like `Store.delete`, always at level `strict`. */
   async delete(key: Bytes, options: Omit<CallOptions, 'level'> = {}): Promise<boolean> {
+    checkArguments("a session's delete", arguments, 1, DELETE_OPTIONS);
     const name = this.#admit(key);
     this.#remember(name, { seen: Context.EMPTY, isStrict: true });
     return this.#store.delete(key, { ...options, level: 'strict' });

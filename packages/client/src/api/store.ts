@@ -14,8 +14,8 @@ import { Deadline } from './deadline.ts';
 import type { Applied, Reading, Resolution, StoreDriver, WriteParameters } from './driver.ts';
 import { TorcError } from './errors.ts';
 import { type ItemFetcher, type Listing, LISTING_OPTIONS, listingOf, type ListingOptions } from './key-range.ts';
-import { type WatchOptions, watchKey } from './key-wait.ts';
-import { type KnownOptions, warnOfIgnoredOptions } from './options.ts';
+import { WATCH_OPTIONS, type WatchOptions, watchKey } from './key-wait.ts';
+import { checkArguments, checkOptions, type KnownOptions } from './options.ts';
 import { rawCommandOf } from './raw-command.ts';
 import type { Resolver } from './resolvers.ts';
 import type { ScriptValue } from './script-value.ts';
@@ -95,10 +95,10 @@ export type BatchResult =
   | { readonly do: 'delete'; readonly removed: boolean }
   | { readonly do: 'failed'; readonly error: TorcError };
 
-const GET_OPTIONS: KnownOptions<GetOptions> = { resolver: 'other', ...CALL_OPTIONS };
+const GET_OPTIONS: KnownOptions<GetOptions> = { resolver: 'function', ...CALL_OPTIONS };
 const UPDATE_OPTIONS: KnownOptions<Omit<PutOptions, 'context'>> = { id: 'other', ...WRITE_OPTIONS };
 const PUT_OPTIONS: KnownOptions<PutOptions> = { context: 'other', ...UPDATE_OPTIONS };
-const INCREMENT_OPTIONS: KnownOptions<IncrementOptions> = { expiresInMs: 'other', ...CALL_OPTIONS };
+const INCREMENT_OPTIONS: KnownOptions<IncrementOptions> = { expiresInMs: 'number', ...CALL_OPTIONS };
 /** The options of `Store.changes`. */
 export interface KeyChangesOptions extends ChangesOptions {
   /** Only keys that begin with this. */
@@ -107,18 +107,26 @@ export interface KeyChangesOptions extends ChangesOptions {
 
 const KEY_CHANGES_OPTIONS: KnownOptions<KeyChangesOptions> = { prefix: 'other', ...CHANGES_OPTIONS };
 const SCAN_OPTIONS: KnownOptions<ScanOptions> = { prefix: 'other', ...CALL_OPTIONS };
-const KEYS_OPTIONS: KnownOptions<KeysOptions> = { type: 'other', ...LISTING_OPTIONS };
-const EVAL_OPTIONS: KnownOptions<EvalOptions> = { keys: 'other', args: 'other', ...CALL_OPTIONS };
-const PUBLISH_OPTIONS: KnownOptions<Omit<CallOptions, 'level'>> = { timeoutMs: 'other', signal: 'other' };
+const KEYS_OPTIONS: KnownOptions<KeysOptions> = {
+  type: 'string',
+  prefix: 'other',
+  gt: 'other',
+  gte: 'other',
+  lt: 'other',
+  lte: 'other',
+  ...LISTING_OPTIONS,
+};
+const EVAL_OPTIONS: KnownOptions<EvalOptions> = { keys: 'array', args: 'array', ...CALL_OPTIONS };
+const PUBLISH_OPTIONS: KnownOptions<Omit<CallOptions, 'level'>> = { timeoutMs: 'number', signal: 'signal' };
 const SUBSCRIBE_OPTIONS: KnownOptions<SubscribeOptions> = {
   patterns: 'boolean',
-  onReconnect: 'other',
+  onReconnect: 'function',
   ...PUBLISH_OPTIONS,
 };
 const OPERATION_FIELDS: { readonly [Operation in BatchOperation as Operation['do']]: KnownOptions<Operation> } = {
-  get: { do: 'other', key: 'other', resolver: 'other' },
-  put: { do: 'other', key: 'other', value: 'other', context: 'other', id: 'other', ...EXPIRY_OPTIONS },
-  delete: { do: 'other', key: 'other' },
+  get: { do: 'string', key: 'other', resolver: 'function' },
+  put: { do: 'string', key: 'other', value: 'other', context: 'other', id: 'other', ...EXPIRY_OPTIONS },
+  delete: { do: 'string', key: 'other' },
 };
 
 /** The limits and defaults of `Store`. Published in `docs/reference/limits.md`. */
@@ -159,29 +167,33 @@ export class Store {
   json<T, Stored = unknown>(prefix: string, options: EncodedViewOptions<T, Stored>): JsonView<T>;
   json<T = unknown, Input = T>(prefix?: string, options?: ViewOptions<T, Input>): JsonView<T, Input>;
   json<T, Input>(prefix = '', options: ViewOptions<T, Input> = {}): JsonView<T, Input> {
+    checkArguments('json', arguments, 2);
     nameBytes('prefix', prefix);
-    return new JsonView(this.#backend, prefix, new JsonCodec(options, `the view ${JSON.stringify(prefix)}`));
+    return new JsonView(this.#backend, prefix, new JsonCodec(options));
   }
 
   /** Returns a view of a hash whose values are JSON. */
   hash<T, Stored = unknown>(key: string, options: EncodedViewOptions<T, Stored>): HashView<T>;
   hash<T = unknown, Input = T>(key: string, options?: ViewOptions<T, Input>): HashView<T, Input>;
   hash<T, Input>(key: string, options: ViewOptions<T, Input> = {}): HashView<T, Input> {
-    return new HashView(this.#backend, key, new JsonCodec(options, 'a hash'));
+    checkArguments('hash', arguments, 2);
+    return new HashView(this.#backend, key, new JsonCodec(options));
   }
 
   /** Returns a view of a list whose elements are JSON. */
   list<T, Stored = unknown>(key: string, options: EncodedViewOptions<T, Stored>): ListView<T>;
   list<T = unknown, Input = T>(key: string, options?: ViewOptions<T, Input>): ListView<T, Input>;
   list<T, Input>(key: string, options: ViewOptions<T, Input> = {}): ListView<T, Input> {
-    return new ListView(this.#backend, key, new JsonCodec(options, 'a list'));
+    checkArguments('list', arguments, 2);
+    return new ListView(this.#backend, key, new JsonCodec(options));
   }
 
   /** Returns a view of a stream whose entries are JSON. */
   stream<T, Stored = unknown>(key: string, options: EncodedViewOptions<T, Stored>): StreamView<T>;
   stream<T = unknown, Input = T>(key: string, options?: ViewOptions<T, Input>): StreamView<T, Input>;
   stream<T, Input>(key: string, options: ViewOptions<T, Input> = {}): StreamView<T, Input> {
-    return new StreamView(this.#backend, key, new JsonCodec(options, 'a stream'));
+    checkArguments('stream', arguments, 2);
+    return new StreamView(this.#backend, key, new JsonCodec(options));
   }
 
   /** Returns a view of a set of strings. To write a value, use `put`. */
@@ -194,7 +206,7 @@ export class Store {
 
   /** Returns a view of a sorted set of strings. */
   sortedSet<Member extends string = string>(key: string): SortedSetView<Member> {
-    warnOfIgnoredOptions('sortedSet', arguments[1], {});
+    checkArguments('sortedSet', arguments, 1);
     return new SortedSetView(this.#backend, key);
   }
 
@@ -204,14 +216,14 @@ export class Store {
    * retried until the timeout, and the last attempt may take as long again. Unless `options` has a timeout, it starts
    * anew whenever a transaction succeeds behind which this one waits. After `unknown`, it is not repeated.
    */
-  transaction<T>(work: (tx: Transaction) => T | Promise<T>, options: CallOptions = {}): Promise<T> {
-    warnOfIgnoredOptions('transaction', options, CALL_OPTIONS);
+  async transaction<T>(work: (tx: Transaction) => T | Promise<T>, options: CallOptions = {}): Promise<T> {
+    checkArguments('transaction', arguments, 1, CALL_OPTIONS);
     return runTransaction(this.#backend, work, options);
   }
 
   /** Adds an integer to a counter atomically, and returns the sum, rounded above 2^53. A missing key starts at 0. */
   async increment(key: Bytes, by = 1, options: IncrementOptions = {}): Promise<number> {
-    warnOfIgnoredOptions('increment', options, INCREMENT_OPTIONS);
+    checkArguments('increment', arguments, 2, INCREMENT_OPTIONS);
     const [name, amount] = [bytesOf('key', key), integerWord('the increment', by)];
     const words =
       options.expiresInMs === undefined
@@ -223,31 +235,34 @@ export class Store {
   /** Like `JsonView.watch`, for a value of any bytes. */
   watch(key: Bytes, options: WatchOptions = {}): AsyncGenerator<NodeBuffer | undefined, void, undefined> {
     const decode = (bytes: Uint8Array): NodeBuffer => Buffer.from(bytes);
-    return watchKey(() => ({ calls: this.#calls, key: bytesOf('key', key), decode }), options);
+    return watchKey(() => {
+      checkArguments('watch', arguments, 1, WATCH_OPTIONS);
+      return { calls: this.#calls, key: bytesOf('key', key), decode };
+    }, options);
   }
 
   /** Returns the value of a key, or `undefined` if it does not exist. Siblings are merged with `options.resolver`. */
   async get(key: Bytes, options: GetOptions = {}): Promise<NodeBuffer | undefined> {
-    warnOfIgnoredOptions('get', options, GET_OPTIONS);
+    checkArguments('get', arguments, 1, GET_OPTIONS);
     const reading = await this.#calls.run(options, false, (call) => this.#read(key, call));
     return resolveSiblingsToSingleValue(reading, options.resolver);
   }
 
   /** Returns all values of a key, and the context for a write that supersedes them. */
-  read(key: Bytes, options: CallOptions = {}): Promise<Reading> {
-    warnOfIgnoredOptions('read', options, CALL_OPTIONS);
+  async read(key: Bytes, options: CallOptions = {}): Promise<Reading> {
+    checkArguments('read', arguments, 1, CALL_OPTIONS);
     return this.#calls.run(options, false, (call) => this.#read(key, call));
   }
 
   /** Writes a value. Resolves once it is durable on as many replicas as the consistency level requires. */
-  put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<Applied> {
-    warnOfIgnoredOptions('put', options, PUT_OPTIONS);
+  async put(key: Bytes, value: Bytes, options: PutOptions = {}): Promise<Applied> {
+    checkArguments('put', arguments, 2, PUT_OPTIONS);
     return this.#calls.run(options, true, (call) => this.#write(key, value, options, call));
   }
 
   /** Like `JsonView.putMany`, for keys and values of any bytes. */
   async putMany(entries: Iterable<readonly [key: Bytes, value: Bytes]>, options: PutManyOptions = {}): Promise<void> {
-    warnOfIgnoredOptions('putMany', options, WRITE_OPTIONS);
+    checkArguments('putMany', arguments, 1, WRITE_OPTIONS);
     const expiry = expiryWords(options) ?? [];
     const prepare = (): KeyCommand[] =>
       entriesOf(entries).map(([key, value]) => ['SET', bytesOf('key', key), bytesOf('value', value), ...expiry]);
@@ -255,8 +270,8 @@ export class Store {
   }
 
   /** Deletes a key, and returns whether it had a value. */
-  delete(key: Bytes, options: CallOptions = {}): Promise<boolean> {
-    warnOfIgnoredOptions('delete', options, CALL_OPTIONS);
+  async delete(key: Bytes, options: CallOptions = {}): Promise<boolean> {
+    checkArguments('delete', arguments, 1, CALL_OPTIONS);
     return this.#calls.run(options, true, (call) => this.#remove(key, call));
   }
 
@@ -271,7 +286,7 @@ export class Store {
     change: (values: readonly NodeBuffer[]) => Bytes,
     options: Omit<PutOptions, 'context'> = {},
   ): Promise<Applied> {
-    warnOfIgnoredOptions('update', options, UPDATE_OPTIONS);
+    checkArguments('update', arguments, 2, UPDATE_OPTIONS);
     const name = bytesToMapKey(bytesOf('key', key));
     const ownKey = ownBytes(key);
     return this.#calls.inTurn([name], new Deadline(this.#calls, options), async () => {
@@ -286,7 +301,7 @@ export class Store {
    * sequence. The batch is not atomic, and the timeout applies to the whole batch.
    */
   async batch(operations: readonly BatchOperation[], options: CallOptions = {}): Promise<readonly BatchResult[]> {
-    warnOfIgnoredOptions('batch', options, CALL_OPTIONS);
+    checkArguments('batch', arguments, 1, CALL_OPTIONS);
     const { batchOperations, batchWindow } = STORE_LIMITS;
     if (operations.length > batchOperations) {
       throw new TorcError('invalid', `the batch exceeds the limit of ${batchOperations} operations: nothing was done`);
@@ -305,7 +320,7 @@ export class Store {
    * key that is added or deleted during the scan may or may not be returned.
    */
   async *scan(options: ScanOptions = {}): AsyncGenerator<NodeBuffer, void, undefined> {
-    warnOfIgnoredOptions('scan', options, SCAN_OPTIONS);
+    checkArguments('scan', arguments, 0, SCAN_OPTIONS);
     const prefix = bytesOf('prefix', options.prefix ?? '');
     for await (const page of this.#calls.pages(prefix, options)) {
       for (const key of page) yield bufferOf(key);
@@ -317,10 +332,10 @@ export class Store {
    * it may start the database's key index.
    */
   keys(options: KeysOptions = {}): Listing<NodeBuffer> {
-    warnOfIgnoredOptions('keys', options, KEYS_OPTIONS);
     const keyOf = (key: Bytes): Uint8Array => bytesOf('key', key);
     const fetch: ItemFetcher<NodeBuffer> = (keys) => keys.map((key) => [key, Buffer.from(key)]);
     return listingOf(() => {
+      checkArguments('keys', arguments, 0, KEYS_OPTIONS);
       const request = { prefix: bytesOf('prefix', options.prefix ?? ''), type: options.type, options, keyOf };
       return { calls: this.#calls, request, fetch };
     }, options.cursor);
@@ -328,34 +343,36 @@ export class Store {
 
   /** Starts the database's change feed, or changes how long it keeps its entries. */
   async startFeed(options: FeedOptions = {}): Promise<void> {
-    warnOfIgnoredOptions('startFeed', options, FEED_OPTIONS);
+    checkArguments('startFeed', arguments, 0, FEED_OPTIONS);
     const keep = options.keepSeconds === undefined ? [] : ['KEEP', countWord('keepSeconds', options.keepSeconds)];
     await this.#calls.sendToAnyNode(['TORC.FEED', 'START', ...keep], options);
   }
 
   /** Stops the database's change feed. The loops of its readers fail. */
   async stopFeed(options: CallOptions = {}): Promise<void> {
-    warnOfIgnoredOptions('stopFeed', options, CALL_OPTIONS);
+    checkArguments('stopFeed', arguments, 0, CALL_OPTIONS);
     await this.#calls.sendToAnyNode(['TORC.FEED', 'STOP'], options);
   }
 
   /** Like `JsonView.changes`, for the names of keys of all types. Read their values at the level `strict`. */
   changes(options: KeyChangesOptions = {}): AsyncGenerator<ChangePage<KeyChange<NodeBuffer>>, void, undefined> {
-    warnOfIgnoredOptions('changes', options, KEY_CHANGES_OPTIONS);
-    return changesOf(options, () => ({
-      calls: this.#calls,
-      prefix: bytesOf('prefix', options.prefix ?? ''),
-      fetch: (all) =>
-        Promise.resolve({
-          fetched: all.map(({ event, key }) => ({ event, key: Buffer.from(key) })),
-          count: all.length,
-        }),
-    }));
+    return changesOf(options, () => {
+      checkArguments('changes', arguments, 0, KEY_CHANGES_OPTIONS);
+      return {
+        calls: this.#calls,
+        prefix: bytesOf('prefix', options.prefix ?? ''),
+        fetch: (all) =>
+          Promise.resolve({
+            fetched: all.map(({ event, key }) => ({ event, key: Buffer.from(key) })),
+            count: all.length,
+          }),
+      };
+    });
   }
 
   /** Checks whether a write that failed with `UnknownOutcome` was applied. Pass the `id` of that error. */
-  resolve(key: Bytes, id: string, options: CallOptions = {}): Promise<Resolution> {
-    warnOfIgnoredOptions('resolve', options, CALL_OPTIONS);
+  async resolve(key: Bytes, id: string, options: CallOptions = {}): Promise<Resolution> {
+    checkArguments('resolve', arguments, 2, CALL_OPTIONS);
     return this.#calls.run(options, false, (call) =>
       this.#calls.submit(call, [], () => this.#driver.resolve(bytesOf('key', key), id, call)),
     );
@@ -365,8 +382,8 @@ export class Store {
    * Runs a Lua script atomically, as `EVAL` does, and returns its result. If the script raises or returns an error, the
    * call fails with the code `script`, and the script's earlier writes stay.
    */
-  eval(script: Bytes, options: EvalOptions = {}): Promise<ScriptValue> {
-    warnOfIgnoredOptions('eval', options, EVAL_OPTIONS);
+  async eval(script: Bytes, options: EvalOptions = {}): Promise<ScriptValue> {
+    checkArguments('eval', arguments, 1, EVAL_OPTIONS);
     return this.#calls.run(options, true, (call) => {
       const keys = (options.keys ?? []).map((key) => bytesOf('key', key));
       const args = (options.args ?? []).map((arg) => bytesOf('argument', typeof arg === 'number' ? String(arg) : arg));
@@ -381,8 +398,8 @@ export class Store {
    * if its reply is lost, it is not repeated, and the call fails with `unknown`. A blocking command needs a `timeoutMs`
    * above its own timeout.
    */
-  command(words: readonly (Bytes | number)[], options: CallOptions = {}): Promise<ScriptValue> {
-    warnOfIgnoredOptions('command', options, CALL_OPTIONS);
+  async command(words: readonly (Bytes | number)[], options: CallOptions = {}): Promise<ScriptValue> {
+    checkArguments('command', arguments, 1, CALL_OPTIONS);
     return this.#calls.run(options, true, (call) => {
       const command = rawCommandOf(words);
       const send = (): ScriptValue | Promise<ScriptValue> => this.#driver.command(command, call);
@@ -396,8 +413,8 @@ export class Store {
    * Sends a message to the subscribers of a channel on all nodes, and returns their number. Channels do not belong to a
    * bucket. Messages are not stored, and arrive at most once.
    */
-  publish(channel: Bytes, message: Bytes, options: Omit<CallOptions, 'level'> = {}): Promise<number> {
-    warnOfIgnoredOptions('publish', options, PUBLISH_OPTIONS);
+  async publish(channel: Bytes, message: Bytes, options: Omit<CallOptions, 'level'> = {}): Promise<number> {
+    checkArguments('publish', arguments, 2, PUBLISH_OPTIONS);
     return this.#calls.run(options, true, (call) =>
       this.#calls.submit(call, [], () =>
         this.#driver.publish(bytesOf('channel', channel), bytesOf('message', message), call),
@@ -410,7 +427,7 @@ export class Store {
    * apply only until then. A network client uses one connection for each subscription, and replaces it if it is lost.
    */
   async subscribe(channels: Bytes | readonly Bytes[], options: SubscribeOptions = {}): Promise<Subscription> {
-    warnOfIgnoredOptions('subscribe', options, SUBSCRIBE_OPTIONS);
+    checkArguments('subscribe', arguments, 1, SUBSCRIBE_OPTIONS);
     const names = [channels].flat().map((name) => bytesOf('channel', name));
     if (names.length === 0) throw new TorcError('invalid', 'a subscription needs at least one channel');
     const topics = { names, arePatterns: options.patterns === true };
@@ -428,6 +445,7 @@ export class Store {
 
   /** Creates a session, which guarantees read-your-writes and monotonic reads for each key. */
   session(): Session {
+    checkArguments('session', arguments, 0);
     return new Session(this);
   }
 
@@ -436,7 +454,8 @@ export class Store {
    * Subscriptions and watches end at once. Waiting pops fail with `closed`, as do updates and transactions that have
    * not sent their commit. It is safe to call more than once.
    */
-  close(): Promise<void> {
+  async close(): Promise<void> {
+    checkArguments('close', arguments, 0);
     for (const subscription of this.#subscriptions) subscription.close();
     return this.#calls.close();
   }
@@ -500,6 +519,9 @@ export function resolveSiblingsToSingleValue(
 }
 
 function writeParametersOf({ context, expiresInMs, expiresAtMs, id }: PutOptions): WriteParameters {
+  // A context may come from another copy of this library, so it is not recognized by its class.
+  if (context !== undefined && typeof context?.covers !== 'function')
+    throw new TorcError('invalid', 'the option context must be that of a read, or the result of Context.parse');
   for (const ms of [expiresInMs, expiresAtMs]) {
     if (ms === undefined || (Number.isSafeInteger(ms) && ms > 0)) continue;
     throw new TorcError('invalid', 'expiresInMs and expiresAtMs must be positive integers');
@@ -519,7 +541,7 @@ function copyOf(operation: BatchOperation): BatchOperation & { readonly key: Uin
   if (!Object.hasOwn(OPERATION_FIELDS, operation.do)) {
     throw new TorcError('invalid', "the field do of a batch's operation must be get, put or delete: nothing was done");
   }
-  warnOfIgnoredOptions(`a batch's ${operation.do}`, operation, OPERATION_FIELDS[operation.do]);
+  checkOptions(`a batch's ${operation.do}`, operation, OPERATION_FIELDS[operation.do]);
   const key = bytesOf('key', operation.key);
   if (operation.do !== 'put') return { ...operation, key };
   const id = operation.id === undefined ? {} : { id: ownBytes(operation.id) };

@@ -84,28 +84,13 @@ it('a generated default is stored, and so is the removal of unknown properties',
   assert.deepEqual(await roundTrip(schema, input), ['{"id":1}', { id: 1 }]);
 });
 
-it('a transformation is applied once, whether its output is JSON or not', async () => {
-  assert.deepEqual(
-    await roundTrip(
-      z.number().transform((n) => n * 100),
-      2,
-    ),
-    ['2', 200],
-  );
-  assert.deepEqual(
-    await roundTrip(
-      z.string().transform((text) => JSON.parse(text) as unknown),
-      '"x"',
-    ),
-    ['"\\"x\\""', 'x'],
-  );
-  assert.deepEqual(
-    await roundTrip(
-      z.array(z.number()).transform((list) => new Set(list)),
-      [1],
-    ),
-    ['[1]', new Set([1])],
-  );
+it('a transformation that would be applied twice needs encode, whether its output is JSON or not', async () => {
+  const cases: [z.ZodType, unknown][] = [
+    [z.number().transform((n) => n * 100), 2],
+    [z.string().transform((text) => JSON.parse(text) as unknown), '"x"'],
+    [z.array(z.number()).transform((list) => new Set(list)), [1]],
+  ];
+  for (const [schema, input] of cases) await assert.rejects(roundTrip(schema, input), /the option encode/);
 });
 
 it('a Date is accepted only if the schema restores it', async () => {

@@ -5,6 +5,7 @@
 import { randomBytes } from 'node:crypto';
 import type { Disk } from '@torc/base/ports/disk';
 import { TorcError } from '@torc/client/api/errors';
+import { checkArguments } from '@torc/client/api/options';
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import { NODE_JS_CLOCK } from '@torc/client/timers';
 import { memberOf } from '@torc/control/member';
@@ -71,6 +72,7 @@ export class ClusterNode {
 
   /** Returns the store for a bucket on this node, by name or number. */
   bucket(name: string | number): Store {
+    checkArguments('bucket', arguments, 1);
     const { buckets, storeOptions } = this.#parts;
     const channel = createEmbeddedCommandChannel(
       requireBucket(buckets, name).db,
@@ -88,10 +90,11 @@ export class ClusterNode {
    * and the node listens on it again after a restart.
    */
   async listen(options: ListenOptions = {}): Promise<Listening> {
+    checkArguments('listen', arguments, 1);
     const { directory, name, ports } = this.#parts;
-    const wanted = ports.get(name) ?? validatedListenPort(options);
+    const wanted = validatedListenPort(options);
     const port = await this.#requireRunning().embedded.listen({
-      port: wanted,
+      port: ports.get(name) ?? wanted,
       directory,
       portOf: (member) => ports.get(member),
     });
@@ -100,19 +103,22 @@ export class ClusterNode {
   }
 
   /** Restarts a stopped or killed node from its disk. Use `Cluster.settled` to wait until it is ready to serve. */
-  start(): Promise<void> {
+  async start(): Promise<void> {
+    checkArguments('start', arguments, 0);
     return this.#runSerially(() => this.#start()).catch((error: unknown) => {
       throw toStartError(error, this.#parts.directory || this.name, REMEDY_FOR_DAMAGE);
     });
   }
 
   /** Stops the node gracefully, after pending calls have finished and all accepted writes are on disk. */
-  stop(): Promise<void> {
+  async stop(): Promise<void> {
+    checkArguments('stop', arguments, 0);
     return this.#runSerially(() => this.#end('stopped'));
   }
 
   /** Stops the node abruptly, like `kill -9`. Only data that was already written to its disk survives. */
-  kill(): Promise<void> {
+  async kill(): Promise<void> {
+    checkArguments('kill', arguments, 0);
     return this.#runSerially(() => this.#end('killed'));
   }
 

@@ -7,7 +7,7 @@ import { join } from 'node:path';
 import { randomUUID } from 'node:crypto';
 import { DamageError, DiskError } from '@torc/base/errors';
 import { TorcError } from '@torc/client/api/errors';
-import { type KnownOptions, warnOfIgnoredOptions } from '@torc/client/api/options';
+import { checkArguments, type KnownOptions } from '@torc/client/api/options';
 import type { Store } from '@torc/client/api/store';
 import type { Bucket } from '@torc/node/bucket';
 import type { EnrolOptions } from '@torc/ring/membership/enrol';
@@ -61,14 +61,14 @@ export interface ClusterOptions {
 }
 
 const CLUSTER_OPTIONS: KnownOptions<ClusterOptions> = {
-  nodes: 'other',
+  nodes: 'number',
   replicas: 'other',
-  directory: 'other',
-  buckets: 'other',
-  sharded: 'other',
-  unsharded: 'other',
-  dcs: 'other',
-  timeoutMs: 'other',
+  directory: 'string',
+  buckets: 'array',
+  sharded: 'array',
+  unsharded: 'array',
+  dcs: 'array',
+  timeoutMs: 'number',
 };
 
 /** The limits of an in-process cluster. They are documented in `docs/reference/limits.md`. */
@@ -116,7 +116,6 @@ export class Cluster {
     if (!(Number.isInteger(count) && count >= 1 && count <= CLUSTER_LIMITS.nodes)) {
       throw new TorcError('invalid', `the option nodes must be an integer from 1 to ${CLUSTER_LIMITS.nodes}`);
     }
-    warnOfIgnoredOptions('cluster', options, CLUSTER_OPTIONS);
     // An empty path stands for the current directory.
     if (options.directory !== undefined && options.directory !== '') requireValidDirectory(options.directory);
     requireValidTimeout(timeoutMs);
@@ -171,15 +170,15 @@ export class Cluster {
   }
 
   /** Makes every node listen for Redis clients on a free port, and returns the address of the first. All must be up. */
-  listen(): Promise<Listening>;
-  async listen(options?: unknown): Promise<Listening> {
-    warnOfIgnoredOptions('the listen of a whole cluster', options, {});
+  async listen(): Promise<Listening> {
+    checkArguments('the listen of a whole cluster', arguments, 0);
     const [first] = await Promise.all(this.nodes.map((node) => node.listen()));
     return first as Listening;
   }
 
   /** Returns a node by its number, starting at 1: `node(1)` is `n1`. */
   node(number: number): ClusterNode {
+    checkArguments('node', arguments, 1);
     const node = this.nodes[number - 1];
     if (node === undefined)
       throw new TorcError('invalid', `there is no node ${number} in this cluster; nodes are numbered from 1`);
@@ -191,6 +190,7 @@ export class Cluster {
    * timeouts. Messages sent during the partition are delivered after `mend`, if their connection is still open.
    */
   cut(side: readonly ClusterNode[], otherSide: readonly ClusterNode[]): void {
+    checkArguments('cut', arguments, 2);
     for (const { name } of side) {
       for (const other of otherSide) {
         if (other.name === name) continue;
@@ -202,6 +202,7 @@ export class Cluster {
 
   /** Heals all network partitions that `cut` created. */
   mend(): void {
+    checkArguments('mend', arguments, 0);
     const cuts = this.#cuts;
     this.#cuts = [];
     for (const [one, other] of cuts) this.#network.heal(one, other);
@@ -209,6 +210,7 @@ export class Cluster {
 
   /** Waits until all running nodes are connected to each other and ready. Rejects with `timed-out` after 30 s. */
   async settled(): Promise<void> {
+    checkArguments('settled', arguments, 0);
     const endMs = this.#clock.monotonicMs() + CLUSTER_LIMITS.settleMs;
     const isSettled = (): boolean => {
       const up = this.nodes.filter(({ state }) => state === 'up');
@@ -224,6 +226,7 @@ export class Cluster {
 
   /** Stops all nodes. Data in memory is lost; data in a directory can be reopened with `cluster`. */
   async close(): Promise<void> {
+    checkArguments('close', arguments, 0);
     this.mend();
     await Promise.all(this.nodes.map((node) => node.stop()));
     this.#clock.close();
@@ -236,7 +239,8 @@ export class Cluster {
 }
 
 /** Starts a cluster in this process, and waits until its nodes have elected leaders and are ready to serve. */
-export function cluster(options: ClusterOptions): Promise<Cluster> {
+export async function cluster(options: ClusterOptions): Promise<Cluster> {
+  checkArguments('cluster', arguments, 0, CLUSTER_OPTIONS);
   return Cluster.start({ ...options });
 }
 

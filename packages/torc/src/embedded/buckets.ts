@@ -1,6 +1,6 @@
 /** Applies the application's bucket options to the default buckets, and looks buckets up. */
 import { TorcError } from '@torc/client/api/errors';
-import { type KnownOptions, warnOfIgnoredOptions } from '@torc/client/api/options';
+import { checkOptions, type KnownOptions } from '@torc/client/api/options';
 import { bucketsWithDefaults, type Bucket } from '@torc/node/bucket';
 import { invalidOption } from './option-checks.ts';
 
@@ -13,15 +13,14 @@ export interface BucketOptions {
   readonly conflict: 'latest' | 'siblings';
 }
 
-const BUCKET_OPTIONS: KnownOptions<BucketOptions> = { name: 'other', db: 'other', conflict: 'other' };
+const BUCKET_OPTIONS: KnownOptions<BucketOptions> = { name: 'string', db: 'number', conflict: 'string' };
 
 /**
  * Returns the default buckets (`default` and `db1` to `db15`). An entry of `given` replaces the default bucket with the
  * same database number.
  */
 export function resolveBucketOptions(given: readonly BucketOptions[]): readonly Bucket[] {
-  if (!Array.isArray(given)) throw invalidOption('buckets', 'an array');
-  for (const bucket of given) warnOfIgnoredOptions('an entry of buckets', bucket, BUCKET_OPTIONS);
+  for (const bucket of given) checkOptions('an entry of buckets', bucket, BUCKET_OPTIONS);
   if (given.some(({ conflict }: BucketOptions) => !['latest', 'siblings'].includes(conflict ?? 'latest')))
     throw invalidOption('conflict of a bucket', 'latest or siblings');
   const buckets = bucketsWithDefaults(given);

@@ -1,13 +1,13 @@
 /** The options and the result of `listen`. */
 import { TorcError } from '@torc/client/api/errors';
-import { type KnownOptions, warnOfIgnoredOptions } from '@torc/client/api/options';
+import { checkOptions, type KnownOptions } from '@torc/client/api/options';
 
 export interface ListenOptions {
   /** The port on 127.0.0.1. Default: a free one. */
   readonly port?: number;
 }
 
-const LISTEN_OPTIONS: KnownOptions<ListenOptions> = { port: 'other' };
+const LISTEN_OPTIONS: KnownOptions<ListenOptions> = { port: 'number' };
 
 /** The address at which Redis clients reach an embedded node. */
 export interface Listening {
@@ -18,7 +18,7 @@ export interface Listening {
 }
 
 export function validatedListenPort(options: ListenOptions): number {
-  warnOfIgnoredOptions('listen', options, LISTEN_OPTIONS);
+  checkOptions('listen', options, LISTEN_OPTIONS);
   const { port = 0 } = options;
   if (Number.isInteger(port) && port >= 0 && port <= 65_535) return port;
   throw new TorcError('invalid', 'the option port must be an integer from 0 to 65535');

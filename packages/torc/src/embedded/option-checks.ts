@@ -1,6 +1,5 @@
 /** Checks the options that `open` and `cluster` share, for callers that the compiler does not check. */
 import { TorcError } from '@torc/client/api/errors';
-import { warnOnce } from '@torc/client/api/warnings';
 
 export function invalidOption(name: string, expected: string): TorcError {
   return new TorcError('invalid', `the option ${name} must be ${expected}`);
@@ -14,7 +13,7 @@ export function requireValidTimeout(timeoutMs: number | null | undefined): void 
 const FILE_URL = 'is a file URL: convert it with fileURLToPath() from node:url';
 const ADDRESS = "looks like a server's address: to use a Torc server, call connect() from torc/client";
 
-/** Valid paths that are probably meant as something else. They get a warning, because earlier releases took them. */
+/** Valid paths that are probably meant as something else. */
 const MISTAKEN_PATHS: readonly (readonly [pattern: RegExp, problem: string])[] = [
   [/^file:/i, FILE_URL],
   [/^(:memory:$|mem(ory)?:\/\/)/i, 'does not select a store in memory: omit the directory for that'],
@@ -33,7 +32,6 @@ export function requireValidDirectory(path: unknown): void {
     throw new TorcError('invalid', 'the directory must be a path, given as a string that is not empty');
   }
   const problem = MISTAKEN_PATHS.find(([pattern]) => pattern.test(path))?.[1];
-  if (problem === undefined) return;
-  const outcome = 'The data is stored in a directory of that name; if you mean that, start its path with ./';
-  warnOnce('TORC_SUSPICIOUS_PATH', `the directory ${problem}. ${outcome}`);
+  if (problem !== undefined)
+    throw new TorcError('invalid', `the directory ${problem}. If you mean a directory of that name, start it with ./`);
 }

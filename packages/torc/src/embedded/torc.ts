@@ -2,7 +2,7 @@
 import { resolve } from 'node:path';
 import { Store, type StoreOptions } from '@torc/client/api/store';
 import { TorcError } from '@torc/client/api/errors';
-import { type KnownOptions, warnOfIgnoredOptions } from '@torc/client/api/options';
+import { checkArguments, checkOptions, type KnownOptions } from '@torc/client/api/options';
 import { RedisCommandStoreDriver } from '@torc/client/driver/command-driver';
 import { NODE_JS_CLOCK } from '@torc/client/timers';
 import { composeNode } from '@torc/node/compose';
@@ -65,13 +65,13 @@ export interface OpenOptions {
 }
 
 const OPEN_OPTIONS: KnownOptions<OpenOptions> = {
-  buckets: 'other',
+  buckets: 'array',
   bucket: 'other',
-  timeoutMs: 'other',
-  memoryBytes: 'other',
-  memtableBytes: 'other',
-  maxmemoryBytes: 'other',
-  maxmemoryPolicy: 'other',
+  timeoutMs: 'number',
+  memoryBytes: 'number',
+  memtableBytes: 'number',
+  maxmemoryBytes: 'number',
+  maxmemoryPolicy: 'string',
   keyIndex: 'other',
   salvage: 'boolean',
 };
@@ -115,7 +115,7 @@ export class Torc extends Store {
 
   /** @internal */
   static async open(directory: string | undefined, options: OpenOptions): Promise<Torc> {
-    warnOfIgnoredOptions('open', options, OPEN_OPTIONS);
+    checkOptions('open', options, OPEN_OPTIONS);
     requireValidTimeout(options.timeoutMs);
     const buckets = resolveBucketOptions(options.buckets ?? []);
     const bucket = requireBucket(buckets, options.bucket ?? 'default');
@@ -130,6 +130,7 @@ export class Torc extends Store {
    * also closes the store.
    */
   bucket(name: string | number): Store {
+    checkArguments('bucket', arguments, 1);
     const { options, buckets } = this.#opened;
     const driver = new RedisCommandStoreDriver(
       createEmbeddedCommandChannel(requireBucket(buckets, name).db, () => nodeOf(this.#opened)),
@@ -142,6 +143,7 @@ export class Torc extends Store {
    * password. Later calls return the same address.
    */
   async listen(options: ListenOptions = {}): Promise<Listening> {
+    checkArguments('listen', arguments, 1);
     const { directory, runtime } = this.#opened;
     const port = validatedListenPort(options);
     return loopbackAddressOf(await nodeOf(this.#opened).listen({ port, directory, mayReply: runtime.holdsDirectory }));
@@ -155,6 +157,7 @@ export class Torc extends Store {
 export function open(options?: OpenOptions): Promise<Torc>;
 export function open(directory: string, options?: OpenOptions): Promise<Torc>;
 export async function open(...args: [first?: string | OpenOptions, options?: OpenOptions]): Promise<Torc> {
+  checkArguments('open', args, 2);
   const [first, options = {}] = args;
   if (args.length === 0) return Torc.open(undefined, {});
   // A directory that is missing by mistake, as in `open(process.env.DATA)`, must not give a store that loses its data.
@@ -218,7 +221,6 @@ function settingOf({ salvage = false, memoryBytes, memtableBytes, keyIndex = 'au
   readonly salvage: boolean;
   readonly engine: NonNullable<NodeRuntimeOptions['engine']>;
 } {
-  if (salvage && (salvage as unknown) !== true) throw invalidOption('salvage', 'true or false');
   for (const [name, bytes] of Object.entries<unknown>({ memoryBytes, memtableBytes }))
     if (Number.isNaN(Number(bytes ?? 0))) throw invalidOption(name, 'a number of bytes');
   const isDatabase = (db: unknown): boolean => DEFAULT_BUCKETS.some((bucket) => bucket.db === db);

@@ -3,7 +3,7 @@
  * unique hidden `secret`. The visible fields have few values, so that different objects often look alike.
  */
 import assert from 'node:assert/strict';
-import { after, it, mock } from 'node:test';
+import { after, it } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { SEED } from '@torc/testkit/seed';
 import { type JsonView, open } from 'torc';
@@ -18,7 +18,6 @@ interface Item {
 }
 
 const store = await open({ timeoutMs: 60_000 });
-mock.method(process, 'emitWarning', () => {});
 after(() => store.close());
 
 function schemaOf(n: z.ZodType<number, number>): z.ZodType<Item> {

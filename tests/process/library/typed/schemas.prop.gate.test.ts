@@ -1,6 +1,6 @@
 /** Checks the promises of a view for generated schemas, with values that the view or another program has stored. */
 import assert from 'node:assert/strict';
-import { after, it, mock } from 'node:test';
+import { after, it } from 'node:test';
 import { SEED } from '@torc/testkit/seed';
 import fc from 'fast-check';
 import { InvalidValue, open } from 'torc';
@@ -10,7 +10,7 @@ interface Kind {
   readonly name: string;
   readonly schema: z.ZodType;
   readonly inputs: fc.Arbitrary<unknown>;
-  /** Whether the schema generates something that cannot be stored. No other value may be refused. */
+  /** Whether the schema may not accept its own result. No other value may be refused. */
   readonly mayRefuse?: boolean;
 }
 
@@ -26,10 +26,10 @@ const LEAVES: readonly Kind[] = [
   { name: 'trimmed', schema: z.string().trim().toLowerCase(), inputs: texts },
   { name: 'coerced', schema: z.coerce.string(), inputs: numbers },
   { name: 'caught', schema: z.number().catch(0), inputs: fc.oneof(numbers, texts) },
-  { name: 'doubled', schema: z.number().transform((n) => n * 2), inputs: numbers },
-  { name: 'asynchronous', schema: z.number().transform(async (n) => n + 1), inputs: numbers },
-  { name: 'length', schema: z.string().transform((text) => text.length), inputs: texts },
-  { name: 'split', schema: z.string().transform((text) => text.split(' ')), inputs: texts },
+  { name: 'doubled', schema: z.number().transform((n) => n * 2), inputs: numbers, mayRefuse: true },
+  { name: 'asynchronous', schema: z.number().transform(async (n) => Math.abs(n)), inputs: numbers },
+  { name: 'length', schema: z.string().transform((text) => text.length), inputs: texts, mayRefuse: true },
+  { name: 'split', schema: z.string().transform((text) => text.split(' ')), inputs: texts, mayRefuse: true },
   { name: 'date', schema: z.coerce.date(), inputs: days },
   {
     name: 'sorted',
@@ -44,6 +44,7 @@ const LEAVES: readonly Kind[] = [
       .default(4)
       .transform((n) => n * 2),
     inputs: orAbsent(numbers),
+    mayRefuse: true,
   },
   { name: 'id', schema: z.number().default(next), inputs: orAbsent(numbers) },
   { name: 'created', schema: z.coerce.date().default(() => new Date(next())), inputs: orAbsent(days) },
@@ -91,7 +92,6 @@ function assertKept(after: unknown, before: unknown): void {
 }
 
 const store = await open({ timeoutMs: 60_000 });
-mock.method(process, 'emitWarning', () => {});
 after(() => store.close());
 
 it('a write is refused or all reads agree, and an update changes only the parts that it touches', async () => {

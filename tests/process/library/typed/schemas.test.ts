@@ -1,18 +1,17 @@
 /** Tests that defaults, transformations and other programs' JSON never change a value silently. */
 import assert from 'node:assert/strict';
 import { createHash, randomUUID } from 'node:crypto';
-import { after, beforeEach, it, mock } from 'node:test';
+import { after, it } from 'node:test';
 import { open, type StandardSchema } from 'torc';
 import { z } from 'zod';
 
 const store = await open({ timeoutMs: 60_000 });
-const warn = mock.method(process, 'emitWarning', () => {});
-beforeEach(() => warn.mock.resetCalls());
 after(() => store.close());
 
-const warnings = () => warn.mock.calls.map((call) => String(call.arguments[0]));
 const stored = async (key = 'k'): Promise<unknown> => JSON.parse(String(await store.get(key)));
 const cents = z.number().transform((price) => price * 100);
+const trimmed = z.string().trim();
+const NEEDS_ENCODE = { name: 'InvalidValue', message: /does not accept its own result.* encode/ };
 const sha = (text: string) => createHash('sha256').update(text).digest('hex');
 
 class Box {
@@ -73,7 +72,65 @@ it('a field that the schema computes at each read is accepted', async () => {
   }
 });
 
-it('put never stores what the schema strips, however it restructures the rest', async () => {
+it('a schema that does not accept its own result fails every write, and stores nothing', async () => {
+  const salted = (text: string) => sha(text + randomUUID());
+  const login = z.object({ password: z.string().optional() });
+  const schemas: z.ZodType[] = [
+    z.object({ password: z.string().transform(sha) }),
+    z.object({ password: z.string().transform(async (text) => sha(text)) }),
+    z.object({ password: z.coerce.string().transform(salted).optional() }),
+    z.object({ password: z.string().transform((text) => text.length) }),
+    z.object({ password: z.string().transform((text) => new Box(text)) }),
+    z.object({ password: z.string().transform((text) => Buffer.from(text)) }),
+    z.record(z.string(), z.string().transform(salted)),
+    login.transform(({ password = '' }) => ({ hash: sha(password) })),
+    login.transform(({ password = '' }) => ({ hash: salted(password) })),
+    login.transform((all) => new Map(Object.entries(all))),
+    z.unknown().transform((all) => ({ text: JSON.stringify(all) })),
+    z.unknown().transform((all) => ({ get: () => all })),
+    z.unknown().transform((all) => new Box(all)),
+  ];
+  const value = { password: 'hunter2' };
+  for (const schema of schemas) {
+    const view = store.json('', { schema });
+    const writes = [
+      () => view.put('secret', value),
+      () => view.putMany([['secret', value]]),
+      () => view.update('secret', () => value),
+      () => store.transaction((tx) => view.in(tx).put('secret', value)),
+      () => store.hash('secret', { schema }).put('f', value),
+      () => store.list('secret', { schema }).push(value),
+      () => store.stream('secret', { schema }).append(value),
+    ];
+    for (const write of writes) await assert.rejects(write, NEEDS_ENCODE);
+  }
+  const unreversed = store.json('', {
+    schema: z.object({ password: z.string().transform(sha) }),
+    encode: (all) => ({ ...all }),
+  });
+  await assert.rejects(unreversed.put('secret', value), /at password: .*encode does not reverse/);
+  assert.equal(await store.json().has('secret'), false);
+});
+
+it('without encode, a converted value can be read, but no update converts it twice', async () => {
+  const view = store.json('', { schema: z.object({ price: cents, n: z.number() }) });
+  for (const price of [5, 0]) {
+    await store.put('k', JSON.stringify({ price, n: 0 }));
+    await assert.rejects(
+      view.update('k', (old) => old && { ...old, price: old.price + 50 }),
+      NEEDS_ENCODE,
+    );
+    assert.deepEqual(await view.update('k', () => undefined), { price: 100 * price, n: 0 });
+    assert.deepEqual(await stored(), { price, n: 0 });
+  }
+  const renamed = z.object({ n_a: z.number().optional() }).transform(({ n_a }) => ({ nA: n_a }));
+  await assert.rejects(
+    updated(renamed, '{"n_a":1}', () => ({ nA: 2 })),
+    NEEDS_ENCODE,
+  );
+});
+
+it('a result that the schema accepts unchanged is stored in place of the input', async () => {
   class User {
     readonly name: string;
 
@@ -81,30 +138,23 @@ it('put never stores what the schema strips, however it restructures the rest', 
       this.name = name;
     }
   }
-  const user = z.object({ name: z.string(), price: cents.optional() });
-  const users = z.array(user);
-  const [ann, bob] = [{ name: 'ann', price: 5 }, { name: 'bob' }];
-  const elements: z.ZodType[] = [
-    user.transform(({ name, price }) => ({ login: name, cost: price })),
-    user.transform((one) => ({ ...one, luck: Math.random() })),
-    user.transform((one) => new User(one)),
-    user.transform(async ({ name }) => name),
+  const user = z.object({ name: trimmed });
+  const hashOnce = z.string().transform((text) => (text.startsWith('$') ? text : `$${sha(text)}`));
+  const cases: [schema: z.ZodType, given: unknown, stored: unknown][] = [
+    [z.array(z.object({ user })), [{ user: { name: ' ann ', secret: 1 }, x: 1 }], [{ user: { name: 'ann' } }]],
+    [z.object({ n: z.coerce.number(), on: z.boolean().default(true) }), { n: '7' }, { n: 7, on: true }],
+    [z.object({ at: z.coerce.date() }), { at: 0 }, { at: '1970-01-01T00:00:00.000Z' }],
+    [z.object({ id: z.coerce.bigint() }), { id: '12345678901234567891' }, { id: '12345678901234567891' }],
+    [z.array(z.number()).transform(async (all) => all.toSorted()), [2, 1], [1, 2]],
+    [hashOnce, 'hunter2', `$${sha('hunter2')}`],
+    [user.transform((one) => new User(one)), { name: 'ann' }, { name: 'ann' }],
+    [user.transform((one) => ({ ...one, greet: () => 'hello' })), { name: ' ann' }, { name: 'ann' }],
+    [user.transform((one) => ({ ...one, luck: Math.random() })), { name: ' ann', secret: 1 }, { name: 'ann' }],
   ];
-  const schemas: z.ZodType[] = [
-    ...elements.map((element) => z.array(element)),
-    users.transform((all) => all.toReversed()),
-    users.transform((all) => all.slice(0, 1)),
-    users.transform((all) => new Map(all.map((one) => [one.name, one]))),
-  ];
-  for (const schema of schemas) {
-    await store.json('', { schema }).put('k', [
-      { ...ann, secret: { a: 1 } },
-      { ...bob, secret: 'x', other: 1 },
-    ]);
-    assert.deepEqual(await stored(), [ann, bob]);
+  for (const [schema, given, expected] of cases) {
+    await store.json('', { schema }).put('k', given);
+    assert.deepEqual(await stored(), expected);
   }
-  await store.json('', { schema: z.looseObject({}).transform((all) => new Box(all)) }).put('k', ann);
-  assert.deepEqual(await stored(), ann);
 });
 
 it('a replaced object does not inherit hidden properties', async () => {
@@ -115,29 +165,19 @@ it('a replaced object does not inherit hidden properties', async () => {
 });
 
 it('with stripOnUpdate, an update deletes the properties that the schema strips', async () => {
-  const items = z.array(z.object({ id: z.number(), price: cents }));
-  const schema = z.object({ n_a: z.number(), items }).transform(({ n_a, ...rest }) => ({ nA: n_a, ...rest }));
-  await store.put('k', '{"n_a":1,"items":[{"id":12345678901234567891,"price":5,"x":1}],"x":2}');
-  await store.json('', { schema, stripOnUpdate: true }).update('k', (old) => old as never);
-  assert.equal(String(await store.get('k')), '{"n_a":1,"items":[{"id":12345678901234567891,"price":5}]}');
+  const schema = z.object({ items: z.array(z.object({ id: z.number() })) });
+  await store.put('k', '{"items":[{"id":12345678901234567891,"x":1}],"x":2}');
+  await store.json('', { schema, stripOnUpdate: true }).update('k', (old) => old);
+  assert.equal(String(await store.get('k')), '{"items":[{"id":12345678901234567891}]}');
 });
 
-it('beside a transformation, defaults are stored and unknown properties are not', async () => {
-  const at = z.coerce.date().default(() => new Date());
-  const view = store.json('', { schema: z.object({ id: z.uuid().default(randomUUID), at, price: cents }) });
-  await view.put('k', { price: 5, secret: 'x' } as never);
-  const value = await view.get('k');
-  assert.deepEqual(await stored(), { id: value?.id, at: value?.at.toJSON(), price: 5 });
-});
-
-it('an update keeps a transformed field, also in a transaction', async () => {
-  const view = store.json('', { schema: z.object({ price: cents, n: z.number() }) });
-  await view.put('k', { price: 5, n: 0 });
-  assert.deepEqual(await view.update('k', (old) => old && { ...old, n: 1 }), { price: 500, n: 1 });
-  await store.transaction((tx) => view.in(tx).update('k', (old) => old && Object.assign(old, { n: 2 })));
-  assert.deepEqual(await stored(), { price: 5, n: 2 });
-  assert.deepEqual(await view.update('k', (old) => old && { price: old.price / 100, n: 3 }), { price: 500, n: 3 });
-  assert.deepEqual(await view.update('k', (old) => old && { ...old, price: 7 }), { price: 700, n: 3 });
+it('with encode, defaults are stored and unknown properties are not', async () => {
+  const schema = z.object({ id: z.uuid().default(randomUUID), name: trimmed, price: cents });
+  const view = store.json('', { schema, encode: (item) => ({ ...item, price: item.price / 100 }) });
+  await view.put('k', { name: ' tea', price: 500, secret: 'x' } as never);
+  assert.deepEqual(await stored(), { id: (await view.get('k'))?.id, name: 'tea', price: 5 });
+  for (let price = 1; price < 300; price += 1) await view.update('k', (old) => old && { ...old, name: ' tea', price });
+  assert.deepEqual(await stored(), { id: (await view.get('k'))?.id, name: 'tea', price: 2.99 });
 });
 
 it("an update keeps another program's numbers, spellings and unknown properties", async () => {
@@ -157,8 +197,8 @@ it('an update stores the generated default that its function saw', async () => {
 });
 
 it('an element keeps its stored form when it is moved, edited, or sorted by the schema', async () => {
-  const items = z.array(z.object({ id: z.number(), price: cents }));
-  const [one, two] = ['{"id":1,"price":5,"x":"one"}', '{"id":2,"price":6,"x":"two"}'];
+  const items = z.array(z.object({ id: z.number(), price: z.number() }));
+  const [one, two] = ['{"id":1,"price":5.0,"x":"one"}', '{"id":2,"price":6,"x":"two"}'];
   const list = `[${one},${two}]`;
   assert.equal(await updated(items, list, (old) => structuredClone(old).reverse()), `[${two},${one}]`);
   assert.equal(await updated(items, list, (old) => [{ ...old[1], price: 9 }]), '[{"id":2,"price":9,"x":"two"}]');
@@ -169,44 +209,16 @@ it('an element keeps its stored form when it is moved, edited, or sorted by the 
   assert.equal(await updated(descending, list, (old) => old.slice(1)), `[${one}]`);
 });
 
-it('an update is refused if it copies a transformed value, or changes a computed one', async () => {
-  const prices = z.object({ a: cents, b: cents });
-  await assert.rejects(
-    updated(prices, '{"a":1,"b":2}', ({ a }) => ({ a, b: a })),
-    /at b: .*second time.*encode/,
-  );
-  const renamed = z.object({ n_a: z.number() }).transform(({ n_a }) => ({ nA: n_a }));
-  await assert.rejects(
-    updated(renamed, '{"n_a":1}', () => ({ nA: 2 })),
-    /at nA: .*would be lost.*encode/,
-  );
-});
-
-it('schemas that normalize, rename or compute properties still work without encode', async () => {
+it('schemas that normalize or compute properties work without encode', async () => {
   const cases = z.object({ a: z.string().toUpperCase(), b: z.string().toLowerCase() });
   assert.equal(await updated(cases, '{"a":"x","b":""}', ({ a }) => ({ a, b: a })), '{"a":"x","b":"x"}');
-  const renamed = z.object({ n_a: z.number(), n_b: z.number().optional() }).transform((n) => ({ a: n.n_a, b: n.n_b }));
-  assert.equal(await updated(renamed, '{"n_a":1,"n_b":1}', ({ a }) => ({ n_a: a + 1 })), '{"n_a":2}');
   const view = store.json('', { schema: z.object({ n: z.number() }).transform(({ n }) => ({ n, twice: 2 * n })) });
   await view.put('k', { n: 1 });
   await view.update('k', (old) => ({ ...old, n: 2 }));
   assert.deepEqual(await stored(), { n: 2, twice: 4 });
-  const ranked = z.array(z.object({ n: z.number() })).transform((all) => all.map(({ n }, rank) => ({ n, rank })));
-  assert.match(await updated(ranked, '[{"n":1,"x":1},{"n":2}]', (old) => old.reverse()), /^\[{"n":2.*{"n":1,"x":1/);
-});
-
-it('a transformation whose input is stored warns once, without showing the value', async () => {
-  const Login = z.object({ password: z.string() });
-  const hashed = z.object({ password: z.string().transform(sha) });
-  const views = [
-    store.json('a:', { schema: hashed }),
-    store.json('b:', { schema: Login.transform(({ password }) => ({ hash: sha(password) })) }),
-    store.json('c:', { schema: hashed.clone(), encode: (login) => ({ ...login }) }),
-  ];
-  for (const view of [...views, ...views]) await view.put('k', { password: 'hunter2' });
-  assert.equal(warnings().length, 3);
-  for (const text of warnings())
-    assert.ok(/"password".*input is stored.*encode/.test(text) && !text.includes('hunter'));
+  const ranked = z.array(z.object({ s: z.string() })).transform((all) => all.map(({ s }, rank) => ({ s, rank })));
+  const reversed = await updated(ranked, '[{"s":"a","x":1},{"s":"b"}]', (old) => old.reverse());
+  assert.equal(reversed, '[{"s":"b","rank":0},{"s":"a","rank":1,"x":1}]');
 });
 
 it('with encode, writes and updates take the type that reads return', async () => {
@@ -222,7 +234,7 @@ it('with encode, writes and updates take the type that reads return', async () =
   const big = z.codec(z.string(), z.bigint(), { decode: BigInt, encode: String });
   const list = store.list('big', { schema: big, encode: (value) => big.encodeAsync(value) });
   await list.push(2n ** 70n);
-  assert.deepEqual([await list.pop(), warnings()], [2n ** 70n, []]);
+  assert.equal(await list.pop(), 2n ** 70n);
 });
 
 it('an update is refused if encode is not repeatable', async () => {
@@ -234,13 +246,6 @@ it('an update is refused if encode is not repeatable', async () => {
     view.update('k', (old) => old),
     /at password: encode gives another result/,
   );
-});
-
-it('constant defaults and instances of classes are accepted', async () => {
-  const launch = new Date(Date.now() - 30 * 86_400_000);
-  const schema = z.object({ at: z.date().default(launch), box: z.number().transform((n) => new Box(n)) });
-  await store.json('', { schema }).put('k', { box: 1 });
-  assert.deepEqual(await stored(), { box: 1 });
 });
 
 it('an update of a value that its schema migrates stores the new form', async () => {
@@ -298,11 +303,11 @@ it('an object that its schema has moved does not take the hidden properties of i
     await updated(sides, match, (old) => ({ ...old, a: { ...old.a, n: 0 } })),
     '{"a":{"id":"m","n":0},"b":{"id":"z","n":2},"x":0}',
   );
-  const bids = z.array(z.object({ userId: z.number(), price: cents }));
-  const bid = '[{"userId":1,"price":1},{"userId":2,"price":2,"x":"B"}]';
+  const bids = z.array(z.object({ userId: z.number(), price: z.coerce.number() }));
+  const bid = '[{"userId":1,"price":"1"},{"userId":2,"price":"2","x":"B"}]';
   assert.equal(await updated(bids, bid, (old) => [{ ...old[1], price: 3 }]), '[{"userId":2,"price":3,"x":"B"}]');
-  const cart = z.array(z.object({ sku: z.string(), price: cents }));
-  const lines = '[{"sku":"a","price":1,"x":"A"},{"sku":"b","price":2,"x":"B"}]';
+  const cart = z.array(z.object({ sku: z.string(), price: z.coerce.number() }));
+  const lines = '[{"sku":"a","price":"1","x":"A"},{"sku":"b","price":"2","x":"B"}]';
   assert.equal(await updated(cart, lines, (old) => [{ ...old[1], price: 3 }]), '[{"sku":"b","price":3,"x":"B"}]');
 });
 
@@ -325,31 +330,4 @@ it('a long number is never replaced by another one that JavaScript rounds alike'
     await updated(z.object({ n: z.number() }), '{"n":1,"x":9007199254740993}', () => ({ n: 2 ** 53 })),
     '{"n":9007199254740992,"x":9007199254740993}',
   );
-});
-
-it('put strips beside private fields, closures and large records, and keeps what those may hold', async () => {
-  const put = async (schema: z.ZodType, value: unknown) => (await store.json('', { schema }).put('k', value), stored());
-  const [ann, full] = [{ name: 'ann' }, { name: 'ann', secret: 1 }];
-  const user = z.object({ name: z.string() });
-  const hiders: ((all: unknown) => object)[] = [(all) => new Box(all), (all) => ({ get: () => all })];
-  for (const hide of hiders) {
-    assert.deepEqual(await put(user.transform(hide), full), ann);
-    for (const open of [user.loose(), z.unknown()]) assert.deepEqual(await put(open.transform(hide), full), full);
-  }
-  const checked = z.custom((value) => 'name' in Object(value) && (value as typeof ann).name !== '');
-  const boxed = checked.transform((all) => new Box(all));
-  assert.deepEqual(await put(boxed, full), full);
-  const counts = Object.fromEntries(Array.from({ length: 200 }, (_, at) => [`k${at}`, at]));
-  const map = z.record(z.string(), z.unknown()).transform((all) => new Map(Object.entries(all)));
-  assert.deepEqual(await put(z.object({ counts: map, user }), { counts, user: full }), { counts, user: ann });
-});
-
-it('a default that is a period after each read is refused, and a fixed date in the future is not', async (t) => {
-  t.mock.timers.enable({ apis: ['Date'], now: 1_800_000_000_123 });
-  const put = (at: () => Date) => store.json('', { schema: z.object({ at: z.date().default(at) }) }).put('k', {});
-  await assert.rejects(
-    put(() => new Date(Date.now() + 30 * 86_400_000)),
-    /another result at each read/,
-  );
-  for (const text of ['2040-01-01', '9999-12-31T23:59:59.999Z']) await put(() => new Date(text));
 });

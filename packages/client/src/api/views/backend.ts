@@ -4,7 +4,7 @@
  */
 import { CALL_OPTIONS, type CallOptions } from '../call.ts';
 import type { Deadline } from '../deadline.ts';
-import type { KnownOptions } from '../options.ts';
+import type { KnownOptions, OptionTable } from '../options.ts';
 import type { ScriptValue } from '../script-value.ts';
 import type { StoreBackend } from './store-backend.ts';
 
@@ -27,7 +27,7 @@ export interface ExpiryOptions {
 /** The options of `putMany`. The timeout applies to each group of up to 1,024 writes. */
 export interface PutManyOptions extends CallOptions, ExpiryOptions {}
 
-export const EXPIRY_OPTIONS: KnownOptions<ExpiryOptions> = { expiresInMs: 'other', expiresAtMs: 'other' };
+export const EXPIRY_OPTIONS: KnownOptions<ExpiryOptions> = { expiresInMs: 'number', expiresAtMs: 'number' };
 export const WRITE_OPTIONS: KnownOptions<CallOptions & ExpiryOptions> = { ...EXPIRY_OPTIONS, ...CALL_OPTIONS };
 
 /** A change of one string that depends on its value. */
@@ -43,6 +43,8 @@ export interface Change<R> {
 export interface ViewBackend {
   /** Returns the store for an operation that cannot be part of a transaction. In one, it throws `invalid`. */
   store(operation: string): StoreBackend;
+  /** Like the function `checkArguments`. A failure also fails a transaction. */
+  checkArguments(call: string, args: ArrayLike<unknown>, count: number, known?: OptionTable): void;
   /** Returns the deadline of a call that begins now. */
   deadline(options: CallOptions): Deadline;
   read(command: KeyCommand, options: CallOptions): Promise<ScriptValue>;

@@ -14,7 +14,7 @@ export interface Bounds<Name = string> {
   readonly lte?: Name | undefined;
 }
 
-export const BOUNDS_OPTIONS: KnownOptions<Bounds> = { gt: 'other', gte: 'other', lt: 'other', lte: 'other' };
+export const BOUNDS_OPTIONS: KnownOptions<Bounds> = { gt: 'string', gte: 'string', lt: 'string', lte: 'string' };
 
 export interface Bound<T> {
   readonly value: T;

@@ -1,6 +1,5 @@
 /** The operations that the views of a hash, a list, a set, a sorted set and a stream have in common. */
 import { CALL_OPTIONS, type CallOptions } from '../call.ts';
-import { warnOfIgnoredOptions } from '../options.ts';
 import type { ScriptValue } from '../script-value.ts';
 import type { ViewBackend, Word } from './backend.ts';
 import { durationWord, nameBytes } from './command-words.ts';
@@ -28,19 +27,19 @@ export abstract class CollectionView {
 
   /** Returns the number of elements. */
   async size(options: CallOptions = {}): Promise<number> {
-    warnOfIgnoredOptions('size', options, CALL_OPTIONS);
+    this.backend.checkArguments('size', arguments, 0, CALL_OPTIONS);
     return Number(await this.read(this.#sizeCommand, [], options));
   }
 
   /** Deletes the key with all its elements. */
   async clear(options: CallOptions = {}): Promise<void> {
-    warnOfIgnoredOptions('clear', options, CALL_OPTIONS);
+    this.backend.checkArguments('clear', arguments, 0, CALL_OPTIONS);
     await this.write('DEL', () => [], options);
   }
 
   /** Sets the time to live of the whole collection. It has no effect if the key does not exist. */
   async expire(expiresInMs: number, options: CallOptions = {}): Promise<void> {
-    warnOfIgnoredOptions('expire', options, CALL_OPTIONS);
+    this.backend.checkArguments('expire', arguments, 1, CALL_OPTIONS);
     await this.write('PEXPIRE', () => [durationWord('expiresInMs', expiresInMs)], options);
   }
 

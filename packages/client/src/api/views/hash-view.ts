@@ -1,7 +1,6 @@
 /** Typed access to a hash whose values are JSON texts. */
 import type { Transaction } from './atomic/transaction.ts';
 import { CALL_OPTIONS, type CallOptions } from '../call.ts';
-import { warnOfIgnoredOptions } from '../options.ts';
 import type { ScriptValue } from '../script-value.ts';
 import type { ViewBackend, Word } from './backend.ts';
 import { integerWord, nameBytes } from './command-words.ts';
@@ -20,7 +19,7 @@ export class HashView<T, Input = T> extends CollectionView {
   }
 
   async get(field: string, options: CallOptions = {}): Promise<T | undefined> {
-    warnOfIgnoredOptions('get', options, CALL_OPTIONS);
+    this.backend.checkArguments('get', arguments, 1, CALL_OPTIONS);
     const deadline = this.backend.deadline(options);
     const reply = await this.read('HGET', [nameBytes('field', field)], options);
     return reply === null ? undefined : deadline.limit(this.#decode(reply, field));
@@ -28,7 +27,7 @@ export class HashView<T, Input = T> extends CollectionView {
 
   /** Returns all fields in one reply. Use `entries` for a large hash. */
   async getAll(options: CallOptions = {}): Promise<Record<string, T>> {
-    warnOfIgnoredOptions('getAll', options, CALL_OPTIONS);
+    this.backend.checkArguments('getAll', arguments, 0, CALL_OPTIONS);
     const deadline = this.backend.deadline(options);
     const pairs = pairsOf(listIn(await this.read('HGETALL', [], options)));
     const entries = pairs.map(async ([field, reply]) => [field, await this.#decode(reply, field)] as const);
@@ -36,31 +35,31 @@ export class HashView<T, Input = T> extends CollectionView {
   }
 
   async has(field: string, options: CallOptions = {}): Promise<boolean> {
-    warnOfIgnoredOptions('has', options, CALL_OPTIONS);
+    this.backend.checkArguments('has', arguments, 1, CALL_OPTIONS);
     return (await this.read('HEXISTS', [nameBytes('field', field)], options)) === 1;
   }
 
   async put(field: string, value: Input, options: CallOptions = {}): Promise<void> {
-    warnOfIgnoredOptions('put', options, CALL_OPTIONS);
+    this.backend.checkArguments('put', arguments, 2, CALL_OPTIONS);
     await this.write('HSET', () => [nameBytes('field', field), this.#codec.encode(value, this.key, field)], options);
   }
 
   /** Deletes a field, and returns whether it existed. */
   async delete(field: string, options: CallOptions = {}): Promise<boolean> {
-    warnOfIgnoredOptions('delete', options, CALL_OPTIONS);
+    this.backend.checkArguments('delete', arguments, 1, CALL_OPTIONS);
     return (await this.write('HDEL', () => [nameBytes('field', field)], options)) === 1;
   }
 
   /** Adds an integer to a field of a hash of numbers, and returns the sum. The schema does not check the sum. */
   async increment(field: number extends T ? string : never, by = 1, options: CallOptions = {}): Promise<number> {
-    warnOfIgnoredOptions('increment', options, CALL_OPTIONS);
+    this.backend.checkArguments('increment', arguments, 2, CALL_OPTIONS);
     const args = (): Word[] => [nameBytes('field', field), integerWord('the increment', by)];
     return Number(await this.write('HINCRBY', args, options));
   }
 
   /** Iterates over the fields and values in no particular order, one page at a time. */
   async *entries(options: CallOptions = {}): AsyncGenerator<[field: string, value: T], void, undefined> {
-    warnOfIgnoredOptions('entries', options, CALL_OPTIONS);
+    this.backend.checkArguments('entries', arguments, 0, CALL_OPTIONS);
     for await (const page of this.pages('HSCAN', options)) {
       for (const [field, reply] of pairsOf(page))
         yield [field, await this.backend.deadline(options).limit(this.#decode(reply, field))];
@@ -69,6 +68,7 @@ export class HashView<T, Input = T> extends CollectionView {
 
   /** Returns this view as a part of a transaction. */
   in(transaction: Transaction): Omit<HashView<T, Input>, 'entries' | 'in'> {
+    this.backend.checkArguments('in', arguments, 1);
     return new HashView(transaction.backendFor(this.backend), this.key, this.#codec);
   }
 

@@ -4,17 +4,18 @@ import type { ChangePage, FeedSource } from '../feed-follower.ts';
 import type { Transaction } from './atomic/transaction.ts';
 import { bytesOf, utf8TextOf } from '../bytes.ts';
 import { CALL_OPTIONS, type CallOptions } from '../call.ts';
-import { type KnownOptions, warnOfIgnoredOptions } from '../options.ts';
+import type { KnownOptions } from '../options.ts';
 import { TorcError } from '../errors.ts';
 import {
   type ItemFetcher,
+  type KeyRangeRequest,
   type Listing,
   LISTING_OPTIONS,
   listingOf,
   type ListingOptions,
-  pagesOfStrings,
+  pagesOfKeys,
 } from '../key-range.ts';
-import { type WatchOptions, watchKey } from '../key-wait.ts';
+import { WATCH_OPTIONS, type WatchOptions, watchKey } from '../key-wait.ts';
 import type { ScriptValue } from '../script-value.ts';
 import {
   type Change,
@@ -25,7 +26,7 @@ import {
   type ViewBackend,
   WRITE_OPTIONS,
 } from './backend.ts';
-import type { Bounds } from './bounds.ts';
+import { type Bounds, BOUNDS_OPTIONS } from './bounds.ts';
 import { durationWord, entriesOf, expiryWords } from './command-words.ts';
 import { bytesIn } from './replies.ts';
 import type { JsonCodec } from './codec/json-codec.ts';
@@ -44,7 +45,7 @@ const PUT_OPTIONS: KnownOptions<JsonPutOptions> = { ifAbsent: 'boolean', ...WRIT
 /** The options of `JsonView.entries`. */
 export interface EntriesOptions extends CallOptions, SkipOptions {}
 
-const ENTRIES_OPTIONS: KnownOptions<EntriesOptions> = { onInvalid: 'other', ...CALL_OPTIONS };
+const ENTRIES_OPTIONS: KnownOptions<EntriesOptions> = { onInvalid: 'function', ...CALL_OPTIONS };
 
 /** The options of `JsonView.range`. Its bounds are ids. */
 export interface ViewRangeOptions extends ListingOptions, Bounds, SkipOptions {
@@ -52,12 +53,24 @@ export interface ViewRangeOptions extends ListingOptions, Bounds, SkipOptions {
   readonly prefix?: string | undefined;
 }
 
-const RANGE_OPTIONS: KnownOptions<ViewRangeOptions> = { onInvalid: 'other', ...LISTING_OPTIONS };
+/** The options of `JsonView.clear`. Its bounds are ids. A bound or a prefix that is `undefined` is an error. */
+export interface ClearOptions extends CallOptions, Bounds {
+  /** Only ids that begin with this. */
+  readonly prefix?: string | undefined;
+}
+
+const ID_RANGE_OPTIONS = { prefix: 'string', ...BOUNDS_OPTIONS } as const;
+const RANGE_OPTIONS: KnownOptions<ViewRangeOptions> = {
+  onInvalid: 'function',
+  ...ID_RANGE_OPTIONS,
+  ...LISTING_OPTIONS,
+};
+const CLEAR_OPTIONS: KnownOptions<ClearOptions> = { ...ID_RANGE_OPTIONS, ...CALL_OPTIONS };
 
 /** The options of `JsonView.changes`. */
 export interface ViewChangesOptions extends ChangesOptions, SkipOptions {}
 
-const VIEW_CHANGES_OPTIONS: KnownOptions<ViewChangesOptions> = { onInvalid: 'other', ...CHANGES_OPTIONS };
+const VIEW_CHANGES_OPTIONS: KnownOptions<ViewChangesOptions> = { onInvalid: 'function', ...CHANGES_OPTIONS };
 
 /** An id and its current value, if it has one. */
 export type ValueChange<T> = [id: string, value: T | undefined];
@@ -90,14 +103,14 @@ export class JsonView<T, Input = T> {
 
   /** Returns the value, or `undefined` if the key does not exist. */
   async get(id: string, options: CallOptions = {}): Promise<T | undefined> {
-    warnOfIgnoredOptions('get', options, CALL_OPTIONS);
+    this.#backend.checkArguments('get', arguments, 1, CALL_OPTIONS);
     const deadline = this.#backend.deadline(options);
     return deadline.limit(this.#decode(await this.#backend.read(['GET', this.#key(id)], options), id));
   }
 
   /** Returns the values in the order of `ids`. In a sharded database, only a transaction reads them at one instant. */
   async getMany(ids: readonly string[], options: CallOptions = {}): Promise<(T | undefined)[]> {
-    warnOfIgnoredOptions('getMany', options, CALL_OPTIONS);
+    this.#backend.checkArguments('getMany', arguments, 1, CALL_OPTIONS);
     const deadline = this.#backend.deadline(options);
     const asked = [...ids];
     const keys = asked.map((id) => this.#key(id));
@@ -106,13 +119,13 @@ export class JsonView<T, Input = T> {
   }
 
   async has(id: string, options: CallOptions = {}): Promise<boolean> {
-    warnOfIgnoredOptions('has', options, CALL_OPTIONS);
+    this.#backend.checkArguments('has', arguments, 1, CALL_OPTIONS);
     return (await this.#backend.read(['EXISTS', this.#key(id)], options)) === 1;
   }
 
   /** Replaces the value and its expiry. Returns `false` only if `ifAbsent` is set and the key exists. */
   async put(id: string, value: Input, options: JsonPutOptions = {}): Promise<boolean> {
-    warnOfIgnoredOptions('put', options, PUT_OPTIONS);
+    this.#backend.checkArguments('put', arguments, 2, PUT_OPTIONS);
     const prepare = (): PendingCommand => {
       const expiry = expiryWords(options) ?? [];
       return this.#setCommand(id, value, options.ifAbsent === true ? ['NX', ...expiry] : expiry);
@@ -125,7 +138,7 @@ export class JsonView<T, Input = T> {
    * transaction: otherwise, a failure after the first write has the code `unknown`.
    */
   async putMany(entries: Iterable<readonly [id: string, value: Input]>, options: PutManyOptions = {}): Promise<void> {
-    warnOfIgnoredOptions('putMany', options, WRITE_OPTIONS);
+    this.#backend.checkArguments('putMany', arguments, 1, WRITE_OPTIONS);
     const prepare = (): PendingCommand[] => {
       const expiry = expiryWords(options) ?? [];
       return entriesOf(entries).map(([id, value]) => this.#setCommand(id, value, expiry));
@@ -135,13 +148,13 @@ export class JsonView<T, Input = T> {
 
   /** Deletes the key, and returns whether it existed. */
   async delete(id: string, options: CallOptions = {}): Promise<boolean> {
-    warnOfIgnoredOptions('delete', options, CALL_OPTIONS);
+    this.#backend.checkArguments('delete', arguments, 1, CALL_OPTIONS);
     return (await this.#backend.write(() => ['DEL', this.#key(id)], options)) === 1;
   }
 
   /** Sets the key's time to live, and returns whether the key exists. */
   async expire(id: string, expiresInMs: number, options: CallOptions = {}): Promise<boolean> {
-    warnOfIgnoredOptions('expire', options, CALL_OPTIONS);
+    this.#backend.checkArguments('expire', arguments, 2, CALL_OPTIONS);
     const prepare = (): KeyCommand => ['PEXPIRE', this.#key(id), durationWord('expiresInMs', expiresInMs)];
     return (await this.#backend.write(prepare, options)) === 1;
   }
@@ -163,7 +176,7 @@ export class JsonView<T, Input = T> {
     change: (value: T | undefined) => Input | undefined | Promise<Input | undefined>,
     options: UpdateOptions = {},
   ): Promise<T | undefined> {
-    warnOfIgnoredOptions('update', options, WRITE_OPTIONS);
+    this.#backend.checkArguments('update', arguments, 2, WRITE_OPTIONS);
     const apply: Change<T | undefined>['apply'] = async (old) => {
       const bytes = await this.#codec.update(old, this.prefix + id, change);
       // Decode again, because `change` may have modified its argument, and may keep its result.
@@ -185,11 +198,10 @@ export class JsonView<T, Input = T> {
    * a hash tag, and waits for it, for at most `timeoutMs` if that is given.
    */
   range(options: ViewRangeOptions = {}): Listing<[id: string, value: T]> {
-    warnOfIgnoredOptions('range', options, RANGE_OPTIONS);
     return listingOf(() => {
+      this.#backend.checkArguments('range', arguments, 0, RANGE_OPTIONS);
       const store = this.#backend.store('range');
-      const keyOf = (id: string): Uint8Array => this.#key(id);
-      const request = { prefix: keyOf(options.prefix ?? ''), type: 'string', options, keyOf };
+      const request = this.#keysIn(options);
       return { calls: store.calls, request, fetch: this.#entryFetcher(store, options) };
     }, options.cursor);
   }
@@ -199,21 +211,26 @@ export class JsonView<T, Input = T> {
    * it scans the whole database, in no particular order. The timeout applies to each page.
    */
   async *entries(options: EntriesOptions = {}): AsyncGenerator<[id: string, value: T], void, undefined> {
-    warnOfIgnoredOptions('entries', options, ENTRIES_OPTIONS);
+    this.#backend.checkArguments('entries', arguments, 0, ENTRIES_OPTIONS);
     const store = this.#backend.store('entries');
     const fetch = this.#entryFetcher(store, options);
-    for await (const keys of pagesOfStrings(store.calls, this.#key(''), options))
+    for await (const keys of pagesOfKeys(store.calls, this.#keysIn(options)))
       for await (const [, entry] of fetch(keys)) yield entry;
   }
 
   /**
-   * Deletes all values in batches, and returns their number. Keys that hold collections stay, and so may those that are
-   * written meanwhile. It is not atomic: a failure after the first batch has the code `unknown`.
+   * Deletes the values in a range of ids, by default all, and returns their number. Keys that hold collections stay, and
+   * so may those that are written meanwhile. It works in batches: a failure after the first has the code `unknown`.
    */
-  async clear(options: CallOptions = {}): Promise<number> {
-    warnOfIgnoredOptions('clear', options, CALL_OPTIONS);
+  async clear(options: ClearOptions = {}): Promise<number> {
+    this.#backend.checkArguments('clear', arguments, 0, CLEAR_OPTIONS);
+    // A bound that is missing by mistake, as in `{ lt: config.cutoff }`, must not widen the range.
+    for (const name of Object.keys(ID_RANGE_OPTIONS) as (keyof typeof ID_RANGE_OPTIONS)[]) {
+      if (name in options && typeof options[name] !== 'string')
+        throw new TorcError('invalid', `the option ${name} of clear is ${options[name]}: omit it to set no limit`);
+    }
     const store = this.#backend.store('clear');
-    return store.deleteAll(pagesOfStrings(store.calls, this.#key(''), options), options);
+    return store.deleteAll(pagesOfKeys(store.calls, this.#keysIn(options)), options);
   }
 
   /**
@@ -223,8 +240,8 @@ export class JsonView<T, Input = T> {
    * store.
    */
   changes(options: ViewChangesOptions = {}): AsyncGenerator<ChangePage<ValueChange<T>>, void, undefined> {
-    warnOfIgnoredOptions('changes', options, VIEW_CHANGES_OPTIONS);
     return changesOf(options, (reads) => {
+      this.#backend.checkArguments('changes', arguments, 0, VIEW_CHANGES_OPTIONS);
       const store = this.#backend.store('changes');
       const readValues = this.#valueReader(store, { ...reads, onInvalid: options.onInvalid });
       const fetch: FeedSource<ValueChange<T>>['fetch'] = async (changes) => {
@@ -246,12 +263,20 @@ export class JsonView<T, Input = T> {
    */
   watch(id: string, options: WatchOptions = {}): AsyncGenerator<T | undefined, void, undefined> {
     const decode = (bytes: Uint8Array): T | Promise<T> => this.#codec.decode(bytes, this.prefix + id);
-    return watchKey(() => ({ calls: this.#backend.store('watch').calls, key: this.#key(id), decode }), options);
+    return watchKey(() => {
+      this.#backend.checkArguments('watch', arguments, 1, WATCH_OPTIONS);
+      return { calls: this.#backend.store('watch').calls, key: this.#key(id), decode };
+    }, options);
   }
 
   /** Returns this view as a part of a transaction. Only calls on the returned view belong to the transaction. */
   in(transaction: Transaction): Omit<JsonView<T, Input>, 'range' | 'entries' | 'clear' | 'watch' | 'in'> {
+    this.#backend.checkArguments('in', arguments, 1);
     return new JsonView(transaction.backendFor(this.#backend), this.prefix, this.#codec);
+  }
+
+  #keysIn(options: ViewRangeOptions): KeyRangeRequest<string> {
+    return { prefix: this.#key(options.prefix ?? ''), type: 'string', options, keyOf: (id) => this.#key(id) };
   }
 
   #entryFetcher(store: StoreBackend, options: EntriesOptions): ItemFetcher<[id: string, value: T]> {

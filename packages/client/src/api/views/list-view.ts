@@ -1,7 +1,7 @@
 /** Typed access to a list whose elements are JSON texts. */
 import type { Transaction } from './atomic/transaction.ts';
 import { CALL_OPTIONS, type CallOptions } from '../call.ts';
-import { type KnownOptions, warnOfIgnoredOptions } from '../options.ts';
+import type { KnownOptions } from '../options.ts';
 import { TorcError } from '../errors.ts';
 import { KeyWait } from '../key-wait.ts';
 import type { ScriptValue } from '../script-value.ts';
@@ -21,7 +21,7 @@ export interface PopOptions extends CallOptions {
   readonly signal?: AbortSignal;
 }
 
-const POP_OPTIONS: KnownOptions<PopOptions> = { waitMs: 'other', ...CALL_OPTIONS };
+const POP_OPTIONS: KnownOptions<PopOptions> = { waitMs: 'number', ...CALL_OPTIONS };
 
 /** A list of JSON values under one key, created by `Store.list`. Its methods are named like those of an array. */
 export class ListView<T, Input = T> extends CollectionView {
@@ -35,31 +35,31 @@ export class ListView<T, Input = T> extends CollectionView {
 
   /** Adds an element at the end. */
   async push(value: Input, options: CallOptions = {}): Promise<void> {
-    warnOfIgnoredOptions('push', options, CALL_OPTIONS);
+    this.backend.checkArguments('push', arguments, 1, CALL_OPTIONS);
     await this.write('RPUSH', () => [this.#codec.encode(value, this.key)], options);
   }
 
   /** Adds an element at the start. */
   async unshift(value: Input, options: CallOptions = {}): Promise<void> {
-    warnOfIgnoredOptions('unshift', options, CALL_OPTIONS);
+    this.backend.checkArguments('unshift', arguments, 1, CALL_OPTIONS);
     await this.write('LPUSH', () => [this.#codec.encode(value, this.key)], options);
   }
 
   /** Removes and returns the last element, or returns `undefined` if the list is still empty after `waitMs`. */
-  pop(options: PopOptions = {}): Promise<T | undefined> {
-    warnOfIgnoredOptions('pop', options, POP_OPTIONS);
+  async pop(options: PopOptions = {}): Promise<T | undefined> {
+    this.backend.checkArguments('pop', arguments, 0, POP_OPTIONS);
     return this.#remove('RPOP', options);
   }
 
   /** Removes and returns the first element, or returns `undefined` if the list is still empty after `waitMs`. */
-  shift(options: PopOptions = {}): Promise<T | undefined> {
-    warnOfIgnoredOptions('shift', options, POP_OPTIONS);
+  async shift(options: PopOptions = {}): Promise<T | undefined> {
+    this.backend.checkArguments('shift', arguments, 0, POP_OPTIONS);
     return this.#remove('LPOP', options);
   }
 
   /** Returns the elements from index `first` to index `last`, inclusive. A negative index counts from the end. */
   async range(first = 0, last = -1, options: CallOptions = {}): Promise<T[]> {
-    warnOfIgnoredOptions('range', options, CALL_OPTIONS);
+    this.backend.checkArguments('range', arguments, 2, CALL_OPTIONS);
     const deadline = this.backend.deadline(options);
     const replies = await this.#range(first, last, options);
     return deadline.limit(Promise.all(replies.map(async (reply) => this.#decode(reply))));
@@ -67,7 +67,7 @@ export class ListView<T, Input = T> extends CollectionView {
 
   /** Keeps only the elements that `range(first, last)` would return. */
   async trim(first: number, last: number, options: CallOptions = {}): Promise<void> {
-    warnOfIgnoredOptions('trim', options, CALL_OPTIONS);
+    this.backend.checkArguments('trim', arguments, 2, CALL_OPTIONS);
     await this.write('LTRIM', () => indexWords(first, last), options);
   }
 
@@ -76,7 +76,7 @@ export class ListView<T, Input = T> extends CollectionView {
    * if the start of the list changes meanwhile.
    */
   async *values(options: CallOptions = {}): AsyncGenerator<T, void, undefined> {
-    warnOfIgnoredOptions('values', options, CALL_OPTIONS);
+    this.backend.checkArguments('values', arguments, 0, CALL_OPTIONS);
     this.backend.store('an iteration');
     const sizer = new PageSizer();
     for (let at = 0; ; ) {
@@ -89,6 +89,7 @@ export class ListView<T, Input = T> extends CollectionView {
 
   /** Returns this view as a part of a transaction. */
   in(transaction: Transaction): Omit<ListView<T, Input>, 'values' | 'in'> {
+    this.backend.checkArguments('in', arguments, 1);
     return new ListView(transaction.backendFor(this.backend), this.key, this.#codec);
   }
 

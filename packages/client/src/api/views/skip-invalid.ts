@@ -1,5 +1,4 @@
 /** Lets an iteration report and skip the stored values that are invalid. */
-import { TorcError } from '../errors.ts';
 import { InvalidValue } from './codec/invalid-value.ts';
 
 /** The option of an iteration that can skip invalid values. */
@@ -12,13 +11,11 @@ export interface SkipOptions {
 type Skipper = <T>(id: string, decode: () => Promise<T>) => Promise<T | undefined>;
 
 export function skipperOf({ onInvalid }: SkipOptions): Skipper {
-  if (onInvalid !== undefined && typeof onInvalid !== 'function')
-    throw new TorcError('invalid', 'the option onInvalid must be a function');
   return async (id, decode) => {
     try {
       return await decode();
     } catch (error) {
-      if (!(error instanceof InvalidValue) || onInvalid === undefined) throw error;
+      if (!(error instanceof InvalidValue) || !onInvalid) throw error;
       await onInvalid(error, id);
       return undefined;
     }

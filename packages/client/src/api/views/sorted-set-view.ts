@@ -1,7 +1,7 @@
 /** Typed access to a sorted set of strings. */
 import type { Transaction } from './atomic/transaction.ts';
 import { CALL_OPTIONS, type CallOptions } from '../call.ts';
-import { type KnownOptions, warnOfIgnoredOptions } from '../options.ts';
+import type { KnownOptions } from '../options.ts';
 import { TorcError } from '../errors.ts';
 import type { ViewBackend, Word } from './backend.ts';
 import { type Bound, type Bounds, BOUNDS_OPTIONS, crossedBounds, type Order, parseBounds } from './bounds.ts';
@@ -42,15 +42,19 @@ export interface MemberRangeOptions extends SliceOptions, Bounds {
 }
 
 const RANK_OPTIONS: KnownOptions<RankOptions> = { reverse: 'boolean', ...CALL_OPTIONS };
-const SLICE_OPTIONS: KnownOptions<SliceOptions> = { offset: 'other', limit: 'other', ...RANK_OPTIONS };
+const SLICE_OPTIONS: KnownOptions<SliceOptions> = { offset: 'number', limit: 'number', ...RANK_OPTIONS };
 const RANGE_OPTIONS: KnownOptions<RangeOptions> = {
-  min: 'other',
-  max: 'other',
-  gt: 'other',
-  lt: 'other',
+  min: 'number',
+  max: 'number',
+  gt: 'number',
+  lt: 'number',
   ...SLICE_OPTIONS,
 };
-const MEMBER_RANGE_OPTIONS: KnownOptions<MemberRangeOptions> = { prefix: 'other', ...BOUNDS_OPTIONS, ...SLICE_OPTIONS };
+const MEMBER_RANGE_OPTIONS: KnownOptions<MemberRangeOptions> = {
+  prefix: 'string',
+  ...BOUNDS_OPTIONS,
+  ...SLICE_OPTIONS,
+};
 
 const MEMBER_ORDER: Order<Uint8Array> = {
   parse: (member) => nameBytes('member', member),
@@ -78,27 +82,27 @@ export class SortedSetView<Member extends string = string> extends CollectionVie
 
   /** Adds a member, or replaces its score. */
   async put(member: Member, score: number, options: CallOptions = {}): Promise<void> {
-    warnOfIgnoredOptions('put', options, CALL_OPTIONS);
+    this.backend.checkArguments('put', arguments, 2, CALL_OPTIONS);
     await this.write('ZADD', () => [scoreWord('the score', score), nameBytes('member', member)], options);
   }
 
   /** Adds to a member's score, and returns the sum. A missing member starts at 0. */
   async increment(member: Member, by = 1, options: CallOptions = {}): Promise<number> {
-    warnOfIgnoredOptions('increment', options, CALL_OPTIONS);
+    this.backend.checkArguments('increment', arguments, 2, CALL_OPTIONS);
     const args = (): Word[] => [scoreWord('the increment', by), nameBytes('member', member)];
     return scoreIn(await this.write('ZINCRBY', args, options));
   }
 
   /** Returns a member's score, or `undefined` if it does not exist. */
   async score(member: Member, options: CallOptions = {}): Promise<number | undefined> {
-    warnOfIgnoredOptions('score', options, CALL_OPTIONS);
+    this.backend.checkArguments('score', arguments, 1, CALL_OPTIONS);
     const reply = await this.read('ZSCORE', [nameBytes('member', member)], options);
     return reply === null ? undefined : scoreIn(reply);
   }
 
   /** Returns a member's position, starting at 0, or `undefined` if it does not exist. */
   async rank(member: Member, options: RankOptions = {}): Promise<number | undefined> {
-    warnOfIgnoredOptions('rank', options, RANK_OPTIONS);
+    this.backend.checkArguments('rank', arguments, 1, RANK_OPTIONS);
     const name = options.reverse === true ? 'ZREVRANK' : 'ZRANK';
     const reply = await this.read(name, [nameBytes('member', member)], options);
     return reply === null ? undefined : Number(reply);
@@ -106,13 +110,13 @@ export class SortedSetView<Member extends string = string> extends CollectionVie
 
   /** Removes a member, and returns whether it existed. */
   async delete(member: Member, options: CallOptions = {}): Promise<boolean> {
-    warnOfIgnoredOptions('delete', options, CALL_OPTIONS);
+    this.backend.checkArguments('delete', arguments, 1, CALL_OPTIONS);
     return (await this.write('ZREM', () => [nameBytes('member', member)], options)) === 1;
   }
 
   /** Returns members in order, in one reply. For example, `{ reverse: true, limit: 10 }` gives the ten highest. */
   async range(options: RangeOptions = {}): Promise<ScoredMember<Member>[]> {
-    warnOfIgnoredOptions('range', options, RANGE_OPTIONS);
+    this.backend.checkArguments('range', arguments, 0, RANGE_OPTIONS);
     const args = [...rangeWords(scoreBoundWords(options), 'BYSCORE', options), 'WITHSCORES'];
     const pairs = pairsOf(listIn(await this.read('ZRANGE', args, options)));
     return pairs.map(([member, score]) => ({ member: member as Member, score: scoreIn(score) }));
@@ -123,14 +127,14 @@ export class SortedSetView<Member extends string = string> extends CollectionVie
    * result is undefined, as in Redis. To get the next page, make the last member the exclusive bound on its side.
    */
   async rangeByMember(options: MemberRangeOptions = {}): Promise<Member[]> {
-    warnOfIgnoredOptions('rangeByMember', options, MEMBER_RANGE_OPTIONS);
+    this.backend.checkArguments('rangeByMember', arguments, 0, MEMBER_RANGE_OPTIONS);
     const reply = await this.read('ZRANGE', rangeWords(memberBoundWords(options), 'BYLEX', options), options);
     return listIn(reply).map((member) => textIn(member) as Member);
   }
 
   /** Iterates over the members and scores one page at a time. Unlike `range`, it has no particular order. */
   async *entries(options: CallOptions = {}): AsyncGenerator<[member: Member, score: number], void, undefined> {
-    warnOfIgnoredOptions('entries', options, CALL_OPTIONS);
+    this.backend.checkArguments('entries', arguments, 0, CALL_OPTIONS);
     for await (const page of this.pages('ZSCAN', options)) {
       for (const [member, score] of pairsOf(page)) yield [member as Member, scoreIn(score)];
     }
@@ -138,6 +142,7 @@ export class SortedSetView<Member extends string = string> extends CollectionVie
 
   /** Returns this view as a part of a transaction. */
   in(transaction: Transaction): Omit<SortedSetView<Member>, 'entries' | 'in'> {
+    this.backend.checkArguments('in', arguments, 1);
     return new SortedSetView<Member>(transaction.backendFor(this.backend), this.key);
   }
 }

@@ -5,6 +5,7 @@ import type { CallOptions } from '../call.ts';
 import { Deadline } from '../deadline.ts';
 import { TorcError, UnknownOutcome } from '../errors.ts';
 import type { QueuePlace } from '../key-queues.ts';
+import { checkArguments } from '../options.ts';
 import { Retries } from '../retries.ts';
 import type { ScriptValue } from '../script-value.ts';
 import type { StoreCalls } from '../store-calls.ts';
@@ -23,6 +24,7 @@ interface Group<Command> extends QueuePlace {
 
 export class StoreBackend implements ViewBackend {
   readonly calls: StoreCalls;
+  readonly checkArguments: ViewBackend['checkArguments'] = checkArguments;
 
   constructor(calls: StoreCalls) {
     this.calls = calls;

@@ -2,7 +2,7 @@
 import { CALL_OPTIONS, type CallOptions } from '../call.ts';
 import { TorcError } from '../errors.ts';
 import { endlessIteration, isEndOfIteration, KeyWait, WATCH_OPTIONS, type WatchOptions } from '../key-wait.ts';
-import { type KnownOptions, warnOfIgnoredOptions } from '../options.ts';
+import type { KnownOptions } from '../options.ts';
 import type { ScriptValue } from '../script-value.ts';
 import { closedError } from '../store-calls.ts';
 import type { Transaction } from './atomic/transaction.ts';
@@ -48,11 +48,11 @@ export type StreamInTransaction<T, Input = T> = Omit<StreamView<T, Input>, 'appe
   append(value: Input, options?: AppendOptions): Promise<unknown>;
 };
 
-const APPEND_OPTIONS: KnownOptions<AppendOptions> = { maxSize: 'other', ...CALL_OPTIONS };
-const FOLLOW_OPTIONS: KnownOptions<FollowOptions> = { gt: 'other', onInvalid: 'other', ...WATCH_OPTIONS };
+const APPEND_OPTIONS: KnownOptions<AppendOptions> = { maxSize: 'number', ...CALL_OPTIONS };
+const FOLLOW_OPTIONS: KnownOptions<FollowOptions> = { gt: 'string', onInvalid: 'function', ...WATCH_OPTIONS };
 const RANGE_OPTIONS: KnownOptions<StreamRangeOptions> = {
   reverse: 'boolean',
-  limit: 'other',
+  limit: 'number',
   ...BOUNDS_OPTIONS,
   ...CALL_OPTIONS,
 };
@@ -82,7 +82,7 @@ export class StreamView<T, Input = T> extends CollectionView {
 
   /** Adds an entry at the end, and returns its id. */
   async append(value: Input, options: AppendOptions = {}): Promise<string> {
-    warnOfIgnoredOptions('append', options, APPEND_OPTIONS);
+    this.backend.checkArguments('append', arguments, 1, APPEND_OPTIONS);
     const { maxSize } = options;
     const args = (): (Word | Promise<Word>)[] => [
       ...(maxSize === undefined ? [] : ['MAXLEN', countWord('maxSize', maxSize)]),
@@ -95,13 +95,13 @@ export class StreamView<T, Input = T> extends CollectionView {
 
   /** Deletes all entries. The key stays, so that later entries get higher ids. */
   override async clear(options: CallOptions = {}): Promise<void> {
-    warnOfIgnoredOptions('clear', options, CALL_OPTIONS);
+    this.backend.checkArguments('clear', arguments, 0, CALL_OPTIONS);
     await this.write('XTRIM', () => ['MAXLEN', '0'], options);
   }
 
   /** Returns entries in order, in one reply. For example, `{ reverse: true, limit: 20 }` gives the newest twenty. */
   async range(options: StreamRangeOptions = {}): Promise<StreamEntry<T>[]> {
-    warnOfIgnoredOptions('range', options, RANGE_OPTIONS);
+    this.backend.checkArguments('range', arguments, 0, RANGE_OPTIONS);
     const deadline = this.backend.deadline(options);
     const [lower, upper] = parseBounds(options, ID_ORDER);
     const [from, to] = [boundWord(lower) ?? '-', boundWord(upper) ?? '+'];
@@ -118,12 +118,15 @@ export class StreamView<T, Input = T> extends CollectionView {
    * itself is deleted or expires, it also skips new entries whose ids are not above the old ones.
    */
   follow(options: FollowOptions = {}): AsyncGenerator<StreamEntry<T>, void, undefined> {
-    warnOfIgnoredOptions('follow', options, FOLLOW_OPTIONS);
-    return endlessIteration(options.signal, (signal) => this.#follow({ ...options, signal }));
+    return endlessIteration(options.signal, (signal) => {
+      this.backend.checkArguments('follow', arguments, 0, FOLLOW_OPTIONS);
+      return this.#follow({ ...options, signal });
+    });
   }
 
   /** Returns this view as a part of a transaction. */
   in(transaction: Transaction): StreamInTransaction<T, Input> {
+    this.backend.checkArguments('in', arguments, 1);
     return new StreamView(transaction.backendFor(this.backend), this.key, this.#codec);
   }
 

@@ -9,8 +9,10 @@
  *    after its reads have been validated.
  */
 import { bytesToMapKey } from '../../bytes.ts';
+import type { CallOptions } from '../../call.ts';
 import type { Deadline } from '../../deadline.ts';
 import { TorcError } from '../../errors.ts';
+import { checkArguments, type OptionTable } from '../../options.ts';
 import type { ScriptValue } from '../../script-value.ts';
 import type { Change, KeyCommand, PendingCommand, ViewBackend } from '../backend.ts';
 import { conditionalSet, whenPrepared } from '../command-words.ts';
@@ -18,6 +20,8 @@ import { bytesIn } from '../replies.ts';
 import type { StoreBackend } from '../store-backend.ts';
 import { Draft } from './draft.ts';
 import { commitWords, hasKey, isCommitted, type RecordedRead } from './scripts.ts';
+
+const SHARED_OPTIONS = ['level', 'timeoutMs', 'signal'] as const;
 
 const NOT_AWAITED =
   "the transaction's function returned before its operations had ended, so nothing was written: await each of them";
@@ -28,14 +32,17 @@ export class Attempt implements ViewBackend {
   readonly owner: StoreBackend;
   readonly draft: Draft;
   readonly #deadline: Deadline;
+  /** The options of the transaction. */
+  readonly #options: CallOptions;
   /** Resolves when the writes that were called so far are in the draft, or have failed. */
   #lastWrite: Promise<unknown> = Promise.resolve();
   #pendingCount = 0;
   #failure: { readonly error: unknown } | undefined;
   #hasEnded = false;
 
-  constructor(owner: StoreBackend, deadline: Deadline) {
+  constructor(owner: StoreBackend, deadline: Deadline, options: CallOptions) {
     this.owner = owner;
+    this.#options = options;
     this.#deadline = deadline;
     this.draft = new Draft((command) => owner.calls.send('current-read', command[1], command, deadline.callOptions()));
   }
@@ -83,6 +90,22 @@ export class Attempt implements ViewBackend {
 
   store(operation: string): never {
     throw new TorcError('invalid', `${operation} cannot be used in a transaction`);
+  }
+
+  checkArguments(call: string, args: ArrayLike<unknown>, count: number, known?: OptionTable): void {
+    try {
+      checkArguments(call, args, count, known);
+      const options = args[count] as CallOptions | undefined;
+      const own = SHARED_OPTIONS.find((name) => options?.[name] !== undefined && options[name] !== this.#options[name]);
+      if (own !== undefined)
+        throw new TorcError(
+          'invalid',
+          `${call} cannot have its own ${own} in a transaction: pass it to the transaction`,
+        );
+    } catch (error) {
+      this.#failure ??= { error };
+      throw error;
+    }
   }
 
   deadline(): Deadline {

@@ -5,7 +5,6 @@
 import { type Bytes, bytesOf, type NodeBuffer } from '../../bytes.ts';
 import type { CallOptions } from '../../call.ts';
 import { TorcError } from '../../errors.ts';
-import { warnOfIgnoredOptions } from '../../options.ts';
 import { Retries } from '../../retries.ts';
 import { EXPIRY_OPTIONS, type ExpiryOptions, type KeyCommand, type ViewBackend } from '../backend.ts';
 import { durationWord, expiryWords, integerWord } from '../command-words.ts';
@@ -32,23 +31,25 @@ export class Transaction {
   }
 
   async get(key: Bytes): Promise<NodeBuffer | undefined> {
+    this.#attempt.checkArguments("a transaction's get", arguments, 1);
     const bytes = bytesIn(await this.#attempt.read(['GET', bytesOf('key', key)]));
     // The transaction keeps the original for its commit.
     return bytes && Buffer.from(bytes);
   }
 
   async put(key: Bytes, value: Bytes, options: ExpiryOptions = {}): Promise<void> {
-    warnOfIgnoredOptions("a transaction's put", options, EXPIRY_OPTIONS);
+    this.#attempt.checkArguments("a transaction's put", arguments, 2, EXPIRY_OPTIONS);
     const expiry = (): readonly string[] => expiryWords(options) ?? [];
     await this.#attempt.write(() => ['SET', bytesOf('key', key), bytesOf('value', value), ...expiry()]);
   }
 
   async delete(key: Bytes): Promise<boolean> {
+    this.#attempt.checkArguments("a transaction's delete", arguments, 1);
     return (await this.#attempt.write(() => ['DEL', bytesOf('key', key)])) === 1;
   }
 
   async increment(key: Bytes, by = 1, options: Pick<IncrementOptions, 'expiresInMs'> = {}): Promise<number> {
-    warnOfIgnoredOptions("a transaction's increment", options, { expiresInMs: 'other' });
+    this.#attempt.checkArguments("a transaction's increment", arguments, 2, { expiresInMs: 'number' });
     const { expiresInMs } = options;
     const commands: (() => KeyCommand)[] = [() => ['INCRBY', bytesOf('key', key), integerWord('the increment', by)]];
     if (expiresInMs !== undefined) {
@@ -60,6 +61,7 @@ export class Transaction {
 
   /** Publishes a message after the commit. Like any message, it can be lost, as when the outcome is `unknown`. */
   async publish(channel: Bytes, message: Bytes): Promise<void> {
+    this.#attempt.checkArguments("a transaction's publish", arguments, 2);
     await this.#attempt.write(() => ['PUBLISH', bytesOf('channel', channel), bytesOf('message', message)]);
   }
 
@@ -82,7 +84,7 @@ export async function runTransaction<T>(
 ): Promise<T> {
   const { calls } = store;
   const retries = new Retries(calls, options);
-  const first = new Attempt(store, retries.deadline);
+  const first = new Attempt(store, retries.deadline, options);
   const outcome = await first.run(() => work(new Transaction(first)));
   const { read, rewritten } = first.draft.keyNames();
   if ('error' in outcome || !rewritten.some((name) => calls.queues.isBusy(name))) {
@@ -92,7 +94,7 @@ export async function runTransaction<T>(
     if (committed !== undefined) return committed.result;
   }
   return retries.untilCommitted(read, async (deadline) => {
-    const attempt = new Attempt(store, deadline);
+    const attempt = new Attempt(store, deadline, options);
     return attempt.commit(await attempt.run(() => work(new Transaction(attempt))));
   });
 }

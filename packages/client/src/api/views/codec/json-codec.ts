@@ -11,15 +11,14 @@
 import { types } from 'node:util';
 import { bufferOf, utf8TextOf } from '../../bytes.ts';
 import { TorcError } from '../../errors.ts';
-import { type KnownOptions, warnOfIgnoredOptions } from '../../options.ts';
-import { warnOnce } from '../../warnings.ts';
-import { invalidAt, type Place } from './invalid-value.ts';
+import { checkOptions, type KnownOptions } from '../../options.ts';
+import { invalidAt, InvalidValue, type Place } from './invalid-value.ts';
 import { exactTextOf, findDamage, type FoundDate, parseExactly } from './json-text.ts';
 import { complete, pathOf, runEncode, type SchemaRuns, validate, validateText, whenReady } from './schema-runs.ts';
 import type { SchemaIssue, StandardSchema } from './standard-schema.ts';
-import { storedFormOf } from './stored-form.ts';
+import { readsBack, requireInverse, type StoredForm, storedFormOf } from './stored-form.ts';
 import { UpdateMerge } from './update-merge.ts';
-import { areSameAt, copyTree, type Difference, differencesOf, isAddition, leavesOf, type Path } from './value-tree.ts';
+import { copyTree, differencesOf, type Path, withoutProperties } from './value-tree.ts';
 
 /** The options of `Store.json`, `Store.hash` and `Store.list`. */
 export interface ViewOptions<T, Input = T> {
@@ -37,45 +36,36 @@ export interface EncodedViewOptions<T, Stored = unknown> extends ViewOptions<T, 
 
 const VIEW_OPTIONS: KnownOptions<EncodedViewOptions<unknown>> = {
   schema: 'other',
-  encode: 'other',
+  encode: 'function',
   stripOnUpdate: 'boolean',
 };
 
-/** Limit on the warnings about one schema, whose paths may contain the keys of a record. */
-const MAX_WARNINGS_PER_SCHEMA = 4;
-const MAX_PATHS_SHOWN = 8;
-
 const ADVICE = {
   date: 'a Date is stored as a string: use a number, or a schema that restores it, such as z.coerce.date()',
-  unstable:
-    'the schema would give another result at each read. Compute this part before the write, or use a default that ' +
-    'the schema accepts back from JSON, such as z.coerce.date().default(…)',
-  twice: 'the schema would transform this part a second time: give the view the option encode',
   unstableEncode: 'encode gives another result each time, so an update would change this part',
 };
 
-const warnedPaths = new WeakMap<StandardSchema, Set<string>>();
+/** The JSON of a value, as a tree that may have dates and as text, and the schema's result for it. */
+interface Prepared {
+  readonly value: unknown;
+  readonly text: string;
+  readonly output?: unknown;
+}
 
 export class JsonCodec<T, Input> {
-  readonly #name: string;
   readonly #schema: StandardSchema | undefined;
   readonly #encode: ((value: never) => unknown) | undefined;
   readonly #stripsOnUpdate: boolean;
 
-  /** `name` describes the view in warnings. */
-  constructor(options: ViewOptions<T, unknown> & Partial<EncodedViewOptions<T>>, name = 'a view') {
+  constructor(options: ViewOptions<T, unknown> & Partial<EncodedViewOptions<T>>) {
     if ('~standard' in Object(options)) throw new TorcError('invalid', 'pass the schema as an option: { schema }');
-    warnOfIgnoredOptions('a view', options, VIEW_OPTIONS);
+    checkOptions('a view', options, VIEW_OPTIONS);
     const { schema, encode } = options;
     if (schema !== undefined && typeof schema?.['~standard']?.validate !== 'function') {
       throw new TorcError('invalid', 'the option schema must be a Standard Schema, such as one of Zod or Valibot');
     }
-    if (encode !== undefined && typeof encode !== 'function') {
-      throw new TorcError('invalid', 'the option encode must be a function');
-    }
-    this.#name = name;
     this.#schema = schema;
-    this.#encode = encode;
+    this.#encode = encode ?? undefined;
     this.#stripsOnUpdate = options.stripOnUpdate === true;
   }
 
@@ -101,7 +91,7 @@ export class JsonCodec<T, Input> {
   /** Validates and serializes a value. Later changes of `value` have no effect. */
   encode(value: Input, key: string, field?: string): Uint8Array | Promise<Uint8Array> {
     const given = this.#encode === undefined ? value : copyTree(value);
-    const bytes = complete(this.#write(given, { key, field }));
+    const bytes = whenReady(complete(this.#prepare(given, { key, field })), ({ text }) => Buffer.from(text));
     // The call may fail for another reason before it awaits this.
     if (bytes instanceof Promise) bytes.catch(() => {});
     return bytes;
@@ -114,20 +104,49 @@ export class JsonCodec<T, Input> {
     change: (value?: T) => unknown,
   ): Promise<Uint8Array | undefined> {
     const [seen, text] = [old && (await this.decode(old, key)), old && bufferOf(old).toString()];
-    const isPlain = text === undefined || (this.#encode === undefined && isStoredAs(seen, text));
-    const merge = isPlain ? undefined : await complete(this.#beginMerge(text, seen, { key }));
-    const given = await (merge === undefined ? change(seen) : merge.track(seen, change));
-    return given === undefined ? undefined : complete(this.#write(given, { key }, merge));
+    const place = { key };
+    if (text === undefined || (this.#encode === undefined && isStoredAs(seen, text))) {
+      const given = await change(seen);
+      return given === undefined ? undefined : this.encode(given as Input, key);
+    }
+    let start: StoredForm;
+    try {
+      start = await complete(this.#formOfStored(text, seen, place));
+    } catch (error) {
+      // The value cannot be written back, which matters only if the function wants to write.
+      if (!(error instanceof InvalidValue) || (await change(seen)) !== undefined) throw error;
+      return undefined;
+    }
+    const [stored, keepsHidden] = [parseExactly(text), !this.#stripsOnUpdate];
+    const merge = new UpdateMerge({ stored, seen: copyTree(seen), before: start.value, place, keepsHidden });
+    const given = await merge.track(seen, change);
+    return given === undefined ? undefined : complete(this.#merged(merge, given, start.omitted, place));
   }
 
-  *#beginMerge(text: string, seen: unknown, place: Place): SchemaRuns<UpdateMerge> {
-    const [copy, before] = [copyTree(seen), copyTree(yield* this.#encoded(seen, place))];
+  /** Returns the form in which `put` would store a value that was read from `text`. */
+  *#formOfStored(text: string, seen: unknown, place: Place): SchemaRuns<StoredForm> {
+    if (this.#encode === undefined) {
+      const schema = this.#schema;
+      return schema
+        ? yield* storedFormOf({ schema, text, output: copyTree(seen) }, place)
+        : { value: copyTree(seen), omitted: [] };
+    }
+    const value = copyTree(yield* this.#encoded(seen, place));
     // An update finds its changes by comparing results of `encode`, so those must be repeatable.
-    const [difference] = this.#encode ? differencesOf(before, copyTree(yield* this.#encoded(seen, place))) : [];
+    const [difference] = differencesOf(value, copyTree(yield* this.#encoded(seen, place)));
     if (difference !== undefined) throw invalidAt(place, [{ message: ADVICE.unstableEncode, path: difference.path }]);
-    // Another program's value may lack generated defaults. Keep those that the function sees.
-    const form = this.#schema && (yield* storedFormOf(this.#schema, text, copy, isAddition));
-    return new UpdateMerge({ stored: parseExactly(form?.text ?? text), seen: copy, before, place });
+    return { value, omitted: [] };
+  }
+
+  *#merged(merge: UpdateMerge, given: unknown, computed: readonly Path[], place: Place): SchemaRuns<Uint8Array> {
+    const schema = this.#schema;
+    // A strict object rejects the computed properties that the function has returned with the rest.
+    const isRejected = schema && computed.length > 0 && (yield validate(schema, copyTree(given))).issues !== undefined;
+    const { value, text, output } = yield* this.#prepare(
+      isRejected ? withoutProperties(given, computed) : given,
+      place,
+    );
+    return Buffer.from(exactTextOf(yield* merge.mergedWith(given, value, schema && { schema, text, output })));
   }
 
   *#encoded(value: unknown, place: Place): SchemaRuns<unknown> {
@@ -137,58 +156,24 @@ export class JsonCodec<T, Input> {
     return result.value;
   }
 
-  *#write(given: unknown, place: Place, merge?: UpdateMerge): SchemaRuns<Uint8Array> {
-    const [schema, encoded] = [this.#schema, yield* this.#encoded(given, place)];
-    const dates = datesOfValid(encoded, place);
-    const input = merge === undefined ? encoded : yield* merge.inputFor(schema, given, encoded);
-    const text = exactTextOf(input);
+  *#prepare(given: unknown, place: Place): SchemaRuns<Prepared> {
+    const [schema, value] = [this.#schema, yield* this.#encoded(given, place)];
+    const dates = datesOfValid(value, place);
+    const text = JSON.stringify(value);
     const result = schema ? yield validateText(schema, text) : { value: undefined };
     if (result.issues !== undefined) throw invalidAt(place, Array.from(result.issues, withDateAdvice(dates)));
-    const lost = lostDate(input === encoded ? dates : datesOfValid(input, place), result.value);
+    const lost = lostDate(dates, result.value);
     if (lost !== undefined) throw invalidAt(place, [{ message: ADVICE.date, path: lost }]);
-    if (schema === undefined || isStoredAs(result.value, text)) return Buffer.from(text);
+    if (schema === undefined || isStoredAs(result.value, text)) return { value, text, output: result.value };
 
-    const isAllowed = ({ path, from, to }: Difference): boolean => {
-      if (input === encoded || from === undefined || (to === undefined && this.#stripsOnUpdate)) return true;
-      // The schema may have sorted an array, so do not overwrite an element that has parts from the store.
-      const elementAt = to === undefined ? -1 : path.findIndex((name) => typeof name === 'number');
-      return areSameAt(elementAt < 0 ? path : path.slice(0, elementAt + 1), input, encoded);
-    };
-    const form = yield* storedFormOf(schema, text, copyTree(result.value), isAllowed);
-    if (form.unstable !== undefined) throw invalidAt(place, [{ message: ADVICE.unstable, path: form.unstable }]);
-    // Do not warn of fields that `encode` has converted, or of conversions to a Date, which conceal no secret.
-    const changes = form.unstored.filter(({ from, to }) => from !== undefined && !types.isDate(to));
-    if (merge !== undefined && encoded === given && changes.length > 0) {
-      const { seen, stored } = merge.update;
-      const results = new Set(differencesOf(stored, seen).flatMap((one) => (isAddition(one) ? [] : leavesOf(one.to))));
-      const copied = changes.find(
-        ({ path, from, to }) => to !== undefined && results.has(from) && !areSameAt(path, input, stored),
-      );
-      if (copied !== undefined) throw invalidAt(place, [{ message: ADVICE.twice, path: copied.path }]);
-    }
-    this.#warnOfStoredInput(
-      schema,
-      changes.filter(({ path }) => areSameAt(path, encoded, given)),
-    );
-    return Buffer.from(form.text);
-  }
-
-  #warnOfStoredInput(schema: StandardSchema, changes: readonly Difference[]): void {
-    if (changes.length === 0) return;
-    const nameOf = (path: Path): string =>
-      path.length === 0
-        ? 'the value'
-        : JSON.stringify(path.map((name) => (typeof name === 'number' ? '*' : name)).join('.'));
-    const paths = [...new Set(changes.map(({ path }) => nameOf(path)))].slice(0, MAX_PATHS_SHOWN).join(', ');
-    const warned = warnedPaths.get(schema) ?? new Set();
-    if (warned.has(paths) || warned.size >= MAX_WARNINGS_PER_SCHEMA) return;
-    warnedPaths.set(schema, warned.add(paths));
-    warnOnce(
-      'TORC_INPUT_STORED',
-      `the schema of ${this.#name} transforms ${paths} at each read, so its input is stored, not its output. ` +
-        'Hash or encrypt a secret before the write. For a conversion, pass its inverse as the option encode, ' +
-        'or a value that you compute from a read and write back is converted twice',
-    );
+    const run = { schema, text, output: copyTree(result.value) };
+    const prepared = (form: unknown): Prepared => ({ value: form, text: JSON.stringify(form), output: run.output });
+    if (this.#encode === undefined) return prepared((yield* storedFormOf(run, place)).value);
+    if (readsBack(run, copyTree(given))) return prepared(value);
+    const encoded = yield* this.#encoded(result.value, place);
+    datesOfValid(encoded, place);
+    yield* requireInverse(run, encoded, place);
+    return prepared(encoded);
   }
 }
 

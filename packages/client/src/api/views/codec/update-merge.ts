@@ -2,7 +2,7 @@
  * Applies the changes of an update's function to the stored JSON. It is a three-way merge of that JSON, of the value
  * that the function received, and of the value that it returned.
  *
- * 1. A part that the function has not changed keeps its stored form, such as a long number or untransformed input.
+ * 1. A part that the function has not changed keeps its stored form, such as the digits of a long number.
  * 2. A *hidden* property, which the function never saw, stays only with its own object: the top level, an object that
  *    the function has returned or spread, or one with the same `id` in the same place. Any other object is new, and so
  *    is one whose `id` has changed.
@@ -11,16 +11,15 @@ import { types } from 'node:util';
 import { groupBy } from '@torc/base/group-by';
 import { invalidAt, type Place } from './invalid-value.ts';
 import { exactTextOf, findDamage, roundedNumberOf } from './json-text.ts';
-import { type SchemaRuns, validateText } from './schema-runs.ts';
-import type { StandardSchema } from './standard-schema.ts';
-import { SchemaTrials } from './stored-form.ts';
+import type { SchemaRuns } from './schema-runs.ts';
+import { type SchemaRun, wrongPartsOf } from './stored-form.ts';
 import {
   areSameAt,
   areSameKind,
   childOf,
   copyTree,
-  type Difference,
   differencesOf,
+  isAddition,
   isContainer,
   isSameTree,
   leavesOf,
@@ -33,9 +32,10 @@ import {
 /** An enumerable property, so that a spread copies it. It exists only while the function runs. */
 const ORIGIN = Symbol('stored object');
 const ID = ['id'];
+/** Published in `docs/reference/limits.md`. */
+const MAX_TRIED_PROPERTIES = 256;
 
 const ADVICE = {
-  computed: 'the schema computes this part, so its change would be lost: give the view the option encode',
   restructured: 'the schema restructures this part, so an update cannot preserve it: write the whole value with put',
   rounded: 'JavaScript cannot tell two of its long numbers apart: change their objects in place, without copying',
 };
@@ -44,9 +44,10 @@ interface Update {
   readonly place: Place;
   /** The stored JSON, from `parseExactly`. */
   readonly stored: unknown;
-  /** A copy of the schema's output, and one of the result of `encode` for it, if the view has that option. */
+  /** A copy of the schema's output, and the form in which `put` would store that. */
   readonly seen: unknown;
   readonly before: unknown;
+  readonly keepsHidden: boolean;
 }
 
 /** A part of the output of a schema or of `encode`, and the part of the input that it was made from, if known. */
@@ -62,13 +63,12 @@ interface Pair {
 type Relation = 'same' | 'place' | 'forms';
 
 export class UpdateMerge {
-  readonly update: Update;
+  readonly #update: Update;
   readonly #root: Pair;
   /** The origins of the containers that the function has received or copied, and of the values of `ORIGIN`. */
   readonly #origins = new Map<unknown, Pair | undefined>();
   /** The stored numbers beyond the safe integers that the function receives, by their rounded values. */
   readonly #longNumbers: ReadonlyMap<unknown, readonly unknown[]>;
-  #isEncoded = false;
   #keepsForms = true;
 
   constructor(update: Update) {
@@ -77,13 +77,13 @@ export class UpdateMerge {
     const long = leavesOf(update.stored).filter((leaf) => received.has(parsedLeafOf(leaf)));
     this.#longNumbers = groupBy([...new Set(long)], parsedLeafOf);
     this.#root = pairOf(update.stored, update.before);
-    this.update = update;
+    this.#update = update;
   }
 
   /** Runs the function, and records the origins of the objects that it returns. */
   async track<T>(seen: T, change: (value: T) => unknown): Promise<unknown> {
     // The schema's output may have frozen or shared objects.
-    const value = leavesOf(this.update.seen).includes(TOO_DEEP) ? seen : (copyTree(seen) as T);
+    const value = leavesOf(this.#update.seen).includes(TOO_DEEP) ? seen : (copyTree(seen) as T);
     const pairs = new Map(containersOf(this.#root).map((pair) => [pair.to, pair]));
     const elements = new Set([...pairs.keys()].filter((one) => Array.isArray(one)).flat());
     for (const { from, to, isCertain } of containersOf(pairOf(value, this.#root.to))) {
@@ -106,67 +106,47 @@ export class UpdateMerge {
     }
   }
 
-  /** Returns the schema's new input. `after` is the function's result `given`, or its encoded form. */
-  *inputFor(schema: StandardSchema | undefined, given: unknown, after: unknown): SchemaRuns<unknown> {
-    this.#isEncoded = given !== after;
-    for (const { from, to, isCertain } of this.#isEncoded ? containersOf(pairOf(given, after)) : []) {
+  /** Returns the JSON to store. `put` would store the function's result `given` as `after`, which gives the `run`. */
+  *mergedWith(given: unknown, after: unknown, run: SchemaRun | undefined): SchemaRuns<unknown> {
+    for (const { from, to, isCertain } of given === after ? [] : containersOf(pairOf(given, after))) {
       const origin = this.#origins.get(from);
       if (!this.#origins.has(to) && (isCertain || isSameTree(origin?.to, to))) this.#origins.set(to, origin);
     }
     const root = this.#origins.get(after) ?? this.#root;
-    const { place, seen, stored } = this.update;
-    let merged = this.#merge(after, root, 'same');
-    if (isSameTree(merged, stored)) merged = stored;
-    if (schema === undefined) return merged;
-    const read = yield validateText(schema, exactTextOf(merged));
-    const differences = read.issues ? [] : differencesOf(copyTree(given), read.value);
-    if (read.issues === undefined && differences.length === 0) return merged;
+    const { place, stored } = this.#update;
+    const merged = this.#merge(after, root, 'same');
+    if (run === undefined || (yield* readsAs(run, merged, given))) return isSameTree(merged, stored) ? stored : merged;
 
-    // The merge is at fault if a part would read differently without it, unless that part changes with each read.
-    const plain = yield validateText(schema, JSON.stringify(after));
-    const again = yield validateText(schema, exactTextOf(merged));
-    const fault = differences.find(({ path, to }) => {
-      if (again.issues === undefined && !isSameTree(to, partAt(again.value, path))) return false;
-      const isFromStore = partAt(merged, path) !== undefined && !areSameAt(path, merged, after);
-      if (plain.issues === undefined && !isSameTree(to, partAt(plain.value, path)))
-        return isFromStore || areSameAt(path, given, plain.value);
-      const isAdded = !this.#isEncoded && partAt(merged, path) !== undefined && partAt(stored, path) === undefined;
-      if (isAdded && to !== undefined && isSameTree(to, partAt(seen, path)))
-        throw invalidAt(place, [{ message: ADVICE.computed, path }]);
-      return plain.issues !== undefined && isFromStore;
-    });
-    if (fault === undefined && (read.issues === undefined || plain.issues !== undefined)) return merged;
-    const isLost = ({ path, to }: Difference): boolean => to === undefined && areSameAt(path, given, seen);
-    if (plain.issues !== undefined || differencesOf(given, plain.value).some(isLost))
-      throw invalidAt(place, [{ message: ADVICE.restructured, path: fault?.path }]);
-
-    // The schema migrates or renames. Store the function's result, with the hidden properties that the schema ignores.
+    // The schema migrates the value. Store the function's result, with the hidden properties that have no effect on it.
     this.#keepsForms = false;
-    const input = this.#merge(after, root, 'same');
-    const hidden = differencesOf(input, after).filter(({ to }) => to === undefined);
-    const ignored = yield* new SchemaTrials(schema, after, copyTree(plain.value)).ignored(hidden);
-    const restored = ignored.map(({ path, from }) => ({ path, to: from }));
-    return withChanges(input, [...hidden, ...restored]);
+    const whole = this.#merge(after, root, 'same');
+    if (yield* readsAs(run, whole, given)) return whole;
+    const hidden = differencesOf(whole, after).filter(({ to }) => to === undefined);
+    if (hidden.length > MAX_TRIED_PROPERTIES) throw invalidAt(place, [{ message: ADVICE.restructured }]);
+    let kept = withChanges(whole, hidden);
+    for (const { path, from } of hidden) {
+      const tried = withChanges(kept, [{ path, to: from }]);
+      if (yield* readsAs(run, tried, given)) kept = tried;
+    }
+    return kept;
   }
 
   #merge(after: unknown, found: Pair | undefined, relation: Relation): unknown {
     const isParallel = found !== undefined && areSameKind(found.from, found.to) && areSameKind(found.to, after);
     // If the schema has made this part from an object, that object may have hidden properties.
     const isForm = !isParallel && found?.from !== undefined && (relation === 'same' || !isContainer(found.from));
-    if (isForm && this.#keepsForms && isSameTree(found.to, after)) return found.from;
+    const mayKeep = this.#keepsForms && (this.#update.keepsHidden || !isContainer(found?.from));
+    if (isForm && mayKeep && isSameTree(found.to, after)) return found.from;
     if (!isContainer(after)) {
       this.#requireDistinctNumbers(after);
       return this.#longNumbers.get(after)?.[0] ?? after;
     }
     const pair = isParallel ? found : pairOf(undefined, undefined);
     if (Array.isArray(after)) return this.#mergeArray(after, pair, relation);
-    const entries = Object.entries(after).flatMap(([name, next]) => {
-      const child = pair.children.get(name);
-      // The schema has added this part, and will add it again.
-      const isAdded = this.#keepsForms && !this.#isEncoded && child?.from === undefined && isSameTree(child?.to, next);
-      return next === undefined || isAdded ? [] : [[name, this.#mergeChild(next, child, relation)] as const];
-    });
-    const isOwner = relation === 'same' && this.#hasOwnSource(pair, after);
+    const entries = Object.entries(after).flatMap(([name, next]) =>
+      next === undefined ? [] : [[name, this.#mergeChild(next, pair.children.get(name), relation)] as const],
+    );
+    const isOwner = this.#update.keepsHidden && relation === 'same' && this.#hasOwnSource(pair, after);
     const hidden = isOwner ? hiddenNamesOf(pair).filter((name) => childOf(after, name) === undefined) : [];
     return Object.fromEntries([...entries, ...hidden.map((name) => [name, childOf(pair.from, name)] as const)]);
   }
@@ -181,7 +161,7 @@ export class UpdateMerge {
 
   #requireDistinctNumbers(part: unknown): void {
     if (this.#longNumbers.size > 0 && leavesOf(part).some((leaf) => (this.#longNumbers.get(leaf)?.length ?? 0) > 1))
-      throw invalidAt(this.update.place, [{ message: ADVICE.rounded }]);
+      throw invalidAt(this.#update.place, [{ message: ADVICE.rounded }]);
   }
 
   /** `pair` is the part that was in this place, and `relation` is that of their parents. */
@@ -197,7 +177,8 @@ export class UpdateMerge {
     const isInPlace = ({ from, to }: Pair): boolean => Array.isArray(to) || this.#origins.get(from)?.to === to;
     // The stored array may have another order, and elements that the schema filters out.
     const isUntouched = relation === 'same' && this.#keepsForms && isSameTree(pair.to, after);
-    if (isUntouched && containersOf(pairOf(after, pair.to)).every(isInPlace)) return pair.from;
+    const isComplete = (): boolean => this.#update.keepsHidden && !differencesOf(pair.from, pair.to).some(isAddition);
+    if (isUntouched && isComplete() && containersOf(pairOf(after, pair.to)).every(isInPlace)) return pair.from;
     const elements = [...pair.children.values()];
     const byId = groupBy(elements, ({ to }) => idOf(to));
     const byValue = groupBy(elements.toReversed(), ({ to }) => textOf(to));
@@ -213,6 +194,16 @@ export class UpdateMerge {
       return this.#mergeChild(element, (equal.length > 1 ? equal.pop() : equal[0]) ?? elements[at], 'forms');
     });
   }
+}
+
+/** Whether each part of `json` reads as in the run, or else as it was given, which `encode` may have rounded. */
+function* readsAs(run: SchemaRun, json: unknown, given: unknown): SchemaRuns<boolean> {
+  const text = exactTextOf(json);
+  if (text === run.text) return true;
+  const wrong = yield* wrongPartsOf(run, text, () => true);
+  if (wrong === undefined || wrong.length === 0) return wrong !== undefined;
+  const unlikeGiven = new Set((yield* wrongPartsOf({ ...run, output: copyTree(given) }, text))?.map(String));
+  return !wrong.some((path) => unlikeGiven.has(String(path)) || areSameAt(path, given, run.output));
 }
 
 function pairOf(from: unknown, to: unknown, isCertain = true): Pair {

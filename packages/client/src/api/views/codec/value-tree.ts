@@ -69,6 +69,20 @@ export function withChanges(root: unknown, changes: readonly Omit<Difference, 'f
   return copy;
 }
 
+/** Returns a copy of `root` without these properties. An index in a path stands for every element of its array. */
+export function withoutProperties(root: unknown, paths: readonly Path[]): unknown {
+  const remove = (value: unknown, [name, ...rest]: Path): void => {
+    if (!isContainer(value) || name === undefined) return;
+    if (typeof name === 'number') for (const element of Object.values(value)) remove(element, rest);
+    else if (rest.length > 0) remove(childOf(value, name), rest);
+    else Reflect.deleteProperty(value, name);
+  };
+  const copy = copyTree(root);
+  const patternOf = (path: Path): string => JSON.stringify(path.map((name) => (typeof name === 'number' ? 0 : name)));
+  for (const path of new Map(paths.map((one) => [patternOf(one), one])).values()) remove(copy, path);
+  return copy;
+}
+
 export function isSameTree(a: unknown, b: unknown): boolean {
   if (a === b) return true;
   if (!haveSameShape(a, b)) return isSameLeaf(a, b);
