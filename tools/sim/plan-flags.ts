@@ -57,6 +57,7 @@ export function planOptions(seed: number, flags: Values<typeof PLAN_FLAGS>): Par
     hasFlushes: flushes || (shouldSeedFlush(seed) && !tracking),
     hasGroups: flags.groups,
     ...(flags.split && { takesDisks: true }),
+    hasKeyGroups: true,
     hasOverload: flags.overload,
     hasFeeds: flags.feeds || shouldSeedFollowFeeds(seed),
     hasRanges: flags.ranges || shouldSeedListRanges(seed),

@@ -4,30 +4,25 @@ import { test } from 'node:test';
 import { ClusterRun } from '@torc/sim/cluster/cluster-run';
 import { generatePlan } from '@torc/sim/cluster/plan-generator';
 
-async function violationsWithReadsInMulti(seed: number, isUnsharded: boolean): Promise<string> {
-  const plan = generatePlan({ seed, faults: 0, changes: 0, dcs: 1, pace: 'dense' });
-  const transactions = { clients: 6, operations: 50, keys: 4, splitsReads: true };
-  const workload = { keys: 1, pace: { ...plan.workload.pace, pauseMs: 1 }, clients: [], transactions };
-  const run = new ClusterRun({ plan: { ...plan, shape: { ...plan.shape, isUnsharded }, workload } });
-  return (await run.run()).violations.join();
+for (const isUnsharded of [false, true]) {
+  const layout = isUnsharded ? 'unsharded' : 'sharded';
+
+  test(`commands on several keys are atomic under faults in ${layout} databases, and splitting is caught`, async () => {
+    const generated = generatePlan({ seed: 4, operations: 400, changes: 0, dcs: 1, pace: 'dense' });
+    const keyGroups = { operations: 150, secondDatabase: layout } as const;
+    const workload = { keys: 1, pace: generated.workload.pace, clients: [], keyGroups };
+    const plan = { ...generated, shape: { ...generated.shape, isUnsharded }, workload };
+    assert.deepEqual((await new ClusterRun({ plan }).run()).violations, []);
+    const { violations } = await new ClusterRun({ plan, planted: ['splits-by-default'] }).run();
+    assert.match(violations.join(), /^commands on several keys: /);
+  });
 }
-
-test('the checker accepts a MULTI of reads in an unsharded database', async () => {
-  assert.equal(await violationsWithReadsInMulti(1, true), '');
-});
-
-test('the checker rejects a split MULTI of reads', async () => {
-  // Not every schedule lets a read see half of a command.
-  let violations = '';
-  for (let seed = 1; seed <= 12 && violations === ''; seed += 1)
-    violations = await violationsWithReadsInMulti(seed, false);
-  assert.match(violations, /^appends across slots: no serial order/);
-});
 
 test('commands across slots are strictly serializable under faults and changes of members and layout', async () => {
   const plan = generatePlan({
     seed: 3,
     operations: 600,
+    hasKeyGroups: true,
     hasTransactions: true,
     changesLayout: true,
     changesReplicas: true,

@@ -173,6 +173,7 @@ export const PLANTED_BUGS = [
   'queues-with-locks',
   'trial-run-replies',
   'flush-ignores-intents',
+  'splits-by-default',
   'flush-marks-ignore-intents',
   'flush-visible-before-commit',
   'flush-count-not-saved',

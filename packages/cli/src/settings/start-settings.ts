@@ -15,6 +15,7 @@ import {
   KEY_SCAN_SCOPES,
   LEADER_PLACEMENT_POLICIES,
   CROSS_SLOT_TRANSACTION_MODES,
+  DEFAULT_CROSS_SLOT_TRANSACTION_MODE,
   SLOT_REDIRECT_MODES,
 } from '@torc/server/admin/server-ring-access';
 import {
@@ -312,8 +313,8 @@ export const START_SETTINGS: readonly SettingGroup[] = [
       ),
       choiceSetting(
         'multi-over-slots',
-        'how to handle a MULTI of simple reads and writes whose keys are in different slots; "each" runs the commands separately, "atomic" runs them as one command across slots, and "refuse" rejects it and all other commands across slots, as Redis Cluster does',
-        'each',
+        'how to run commands and transactions whose keys are in different slots or databases; "atomic" runs them atomically, "each" gives that up for speed and splits MSET, MGET, DEL and the like, and a MULTI of simple reads and writes, and "refuse" splits those commands and rejects everything else, as Redis Cluster does',
+        DEFAULT_CROSS_SLOT_TRANSACTION_MODE,
         CROSS_SLOT_TRANSACTION_MODES,
         mapSettingToServerOption('multiOverSlots'),
       ),

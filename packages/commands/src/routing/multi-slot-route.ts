@@ -49,7 +49,8 @@ export function maySplitTransaction(call: Call, level: Level, databases: readonl
   return mode === 'atomic' ? databases.some((db) => waivesAtomicity(call, db, level)) : mode === 'each';
 }
 
-function modeOf({ ringHost }: Call): CrossSlotTransactionMode {
+function modeOf({ node, ringHost }: Call): CrossSlotTransactionMode {
+  if (node.probe.planted('splits-by-default')) return 'each';
   return ringHost?.multiOverSlots ?? DEFAULT_CROSS_SLOT_TRANSACTION_MODE;
 }
 

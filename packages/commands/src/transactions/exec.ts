@@ -53,8 +53,7 @@ const exec: CommandTableRow = {
   name: 'exec',
   flags: ['noscript', 'loading', 'stale', 'skip_slowlog'],
   since: '1.2.0',
-  summary:
-    'Runs the queued commands, unless a watched key has changed. Atomic, except that by default a ring splits a simple transaction across databases, or across slots of a sharded one.',
+  summary: 'Runs the queued commands, unless a watched key has changed. Atomic, also across slots and databases.',
   complexity: 'Depends on commands in the transaction',
   skipsQueue: true,
   runsQueue: true,

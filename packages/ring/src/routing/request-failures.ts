@@ -6,7 +6,7 @@ import { CLIENT_DEPARTED, type RequestOutcome, type RoutedRequest, unknownOutcom
 
 export const TOO_LARGE: RequestOutcome = rejectedOutcome(
   'batch-too-large',
-  `command too large for a ring (at most ${REPLICATION_LIMITS.changesBytes} bytes); nothing was written`,
+  `command too large for a ring (at most ${REPLICATION_LIMITS.changesBytes} bytes): send less data per command or transaction; nothing was written`,
 );
 export const TIMED_OUT: RequestOutcome = unknownOutcome('no answer came before the deadline');
 export const ABANDONED: RequestOutcome = rejectedOutcome('unavailable', CLIENT_DEPARTED);

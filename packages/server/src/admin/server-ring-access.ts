@@ -1,6 +1,11 @@
 /** The server's view of the ring: the operator's settings, request routing, member addresses and join requests. */
 import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
-import { KEY_SCAN_SCOPES, CROSS_SLOT_TRANSACTION_MODES, type RoutingOptions } from '@torc/commands/ring-access';
+import {
+  KEY_SCAN_SCOPES,
+  CROSS_SLOT_TRANSACTION_MODES,
+  DEFAULT_CROSS_SLOT_TRANSACTION_MODE,
+  type RoutingOptions,
+} from '@torc/commands/ring-access';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/ring/hints/hint-policy';
 import { DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS } from '@torc/control/moves/replica-mover';
 import { LEADER_PLACEMENT_POLICIES, type LeaderPlacementPolicy } from '@torc/ring/request';
@@ -20,6 +25,7 @@ export {
   KEY_SCAN_SCOPES,
   LEADER_PLACEMENT_POLICIES,
   CROSS_SLOT_TRANSACTION_MODES,
+  DEFAULT_CROSS_SLOT_TRANSACTION_MODE,
 };
 
 /** Operator settings for a ring. */

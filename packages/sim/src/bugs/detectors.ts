@@ -263,6 +263,17 @@ const changingReplicas: BugDetector = {
   },
 };
 
+const keyGroupRun: BugDetector = {
+  name: 'cluster run: commands on several keys are atomic',
+  cost: 5,
+  async run(seed, planted) {
+    const plan = generatePlan({ seed, faults: 0, changes: 0, dcs: 1, pace: 'dense', hasEpisodes: false });
+    const keyGroups = { operations: 80, secondDatabase: 'unsharded' } as const;
+    const workload = { keys: 1, pace: { ...plan.workload.pace, pauseMs: 1 }, clients: [], keyGroups };
+    return (await new ClusterRun({ plan: { ...plan, workload }, planted }).run()).violations;
+  },
+};
+
 const leavingMember: BugDetector = {
   name: 'a member leaves: no write is lost',
   cost: 10,
@@ -517,6 +528,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'merge-ignores-intent': acrossSlots('a restored replica has a prepared key'),
   'queues-with-locks': acrossSlots('all workers wait for a command that needs one'),
   'trial-run-replies': acrossSlots('a script continues past a missing key'),
+  'splits-by-default': keyGroupRun,
   'flush-ignores-intents': acrossSlots('a database with an intent is flushed'),
   'flush-marks-ignore-intents': flushing('a partition with an intent is flushed'),
   'flush-visible-before-commit': flushing('a flush is rolled back'),

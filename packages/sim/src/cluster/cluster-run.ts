@@ -30,6 +30,7 @@ import { flushAndCompactAllMembers, stopNodesWhosePeersAllLeft, convergenceProbl
 import { SimShardingOperator } from './sharding-operator.ts';
 import { checkMixedConsistencyLevels } from './mixed-keys.ts';
 import { EPISODE_CPU, OverloadEpisodes } from './overload-episodes.ts';
+import { KeyGroupWorkload } from './transactions/key-group-workload.ts';
 import { TransactionWorkload } from './transactions/workload.ts';
 import { checkWriteDurability, type WriteDurabilityCheckInput } from './write-durability.ts';
 import { generatePlan, type GeneratePlanOptions } from './plan-generator.ts';
@@ -99,6 +100,7 @@ export class ClusterRun {
   readonly #collections: CollectionWorkload | undefined;
   readonly #tracking: TrackingWorkload | undefined;
   readonly #transactions: TransactionWorkload | undefined;
+  readonly #keyGroups: KeyGroupWorkload | undefined;
   readonly #flushes: FlushWorkload | undefined;
   readonly #watches: WatchWorkload | undefined;
   readonly #ranges: RangeWorkload | undefined;
@@ -154,6 +156,7 @@ export class ClusterRun {
       collections && new CollectionWorkload(plan, collections, this.#world, this.log, random.fork('collections'));
     this.#transactions =
       transactions && new TransactionWorkload(plan, transactions, this.#world, random.fork('transactions'));
+    this.#keyGroups = plan.workload.keyGroups && new KeyGroupWorkload(this.#world, random.fork('key groups'));
     this.#flushes = flushes && new FlushWorkload(plan, flushes, this.#world, random.fork('flushes'));
     this.#watches = watches && new WatchWorkload(this.#world, random.fork('watches'));
     this.#ranges =
@@ -255,6 +258,7 @@ export class ClusterRun {
       running.push(this.#tracking.run(plan.workload.tracking?.operations ?? 0, plan.workload.pace));
     }
     if (this.#watches !== undefined) running.push(this.#watches.run(plan.workload));
+    if (this.#keyGroups !== undefined) running.push(this.#keyGroups.run(plan.workload));
     if (this.#ranges !== undefined) running.push(this.#ranges.run(plan.workload));
     await world.settle(Promise.all(running), MAX_TURNS * plannedHoursOf(plan));
     await world.settle(layouts.end());
@@ -280,6 +284,7 @@ export class ClusterRun {
     this.#tracking?.close();
     await world.settle(Promise.all(keys.map((key) => this.#readLast(key))));
     this.#violations.push(...((await this.#transactions?.checkFinalState()) ?? []));
+    this.#violations.push(...((await this.#keyGroups?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#watches?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#ranges?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#feeds?.checkFinalState()) ?? []));

@@ -63,6 +63,8 @@ export interface GeneratePlanOptions {
   readonly hasTracking?: boolean;
   /** Whether further clients use commands across slots. Default: false. */
   readonly hasTransactions?: boolean;
+  /** Whether further clients check that MSET, MGET and the like are atomic. Default: false. */
+  readonly hasKeyGroups?: boolean;
   /** Whether further clients fill and flush a database. Default: false. */
   readonly hasFlushes?: boolean;
   /** Whether further clients read at every level between WATCH and EXEC. Default: false. */
@@ -249,6 +251,12 @@ function generateOptionalWorkloads(
   return {
     ...(options.hasTracking === true && { tracking: { clients: TRACKING_CLIENTS, operations: each } }),
     ...(options.hasTransactions === true && { transactions: generateTransactions(random.fork('transactions'), each) }),
+    ...(options.hasKeyGroups === true && {
+      keyGroups: {
+        operations: Math.ceil(each / 4),
+        secondDatabase: random.fork('key groups').pick(['sharded', 'unsharded'] as const),
+      },
+    }),
     ...(options.hasWatches === true && { watches: { operations: Math.ceil(each / 4) } }),
     ...(options.hasRanges === true && { ranges: { operations: each } }),
     ...(options.hasFeeds === true && { feeds: { operations: each } }),

@@ -19,13 +19,13 @@ import type { ClusterPlan, ClusterShapePlan, WorkloadPlan } from './plan.ts';
 
 export function topologyOfPlan(
   { format, shape }: Pick<ClusterPlan, 'format' | 'shape'>,
-  { eviction, flushes, transactions }: Pick<WorkloadPlan, 'eviction' | 'flushes' | 'transactions'> = {},
+  { eviction, flushes, keyGroups, transactions }: Partial<WorkloadPlan> = {},
 ): Topology {
   const { partitionBits, otherCopies, isUnsharded } = shape;
   const members = shape.members.map((member) => ({ ...member, weight: 100 }));
   const replicas = replicationFactorOfShape(shape);
   const cacheDb = cacheDatabaseOf(shape);
-  const second = transactions?.secondDatabase;
+  const second = transactions?.secondDatabase ?? keyGroups?.secondDatabase;
   const further = [
     ...(eviction === undefined ? [] : [cacheDb, cacheDb + 1]),
     ...(second === undefined ? [] : [SECOND_TRANSACTION_DB]),

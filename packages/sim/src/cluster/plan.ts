@@ -85,6 +85,8 @@ export interface WorkloadPlan {
   readonly tracking?: TrackingWorkloadPlan | undefined;
   /** Further clients, whose commands cross slots. The pairs of collections are then in different slots too. */
   readonly transactions?: TransactionWorkloadPlan | undefined;
+  /** Further clients, which use groups of keys with MSET, MGET and the like, and with simple transactions. */
+  readonly keyGroups?: KeyGroupWorkloadPlan | undefined;
   /** Further clients, which fill and flush a database of their own. */
   readonly flushes?: FlushWorkloadPlan | undefined;
   /** Further clients, which read at every level between WATCH and EXEC. */
@@ -115,10 +117,13 @@ export interface TransactionWorkloadPlan {
   readonly keys: number;
   /** The layout of a second database, which then has a third of the keys. */
   readonly secondDatabase?: 'sharded' | 'unsharded';
-  /**
-   * Whether clients also read in a MULTI that is split among the leaders. That is not atomic, and tests the checker.
-   */
-  readonly splitsReads?: boolean;
+}
+
+export interface KeyGroupWorkloadPlan {
+  /** The number of operations of each client. */
+  readonly operations: number;
+  /** The layout of the second database, unless `TransactionWorkloadPlan` gives one. */
+  readonly secondDatabase: 'sharded' | 'unsharded';
 }
 
 export interface EvictionWorkloadPlan {

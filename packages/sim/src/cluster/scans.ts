@@ -18,12 +18,12 @@ import {
 } from './call-log.ts';
 import type { ClusterWorld } from './cluster-world.ts';
 import { isArrayReply, bulkStringsOf, type RequestResult } from './requests.ts';
-import { APPENDED_KEY_PREFIX } from './transactions/workload.ts';
+import { TRANSACTION_KEY_PREFIX } from './transactions/key-commands.ts';
 import { WATCHED_KEY_PREFIX } from './watch-workload.ts';
 
 const MAX_FAILURES = 3;
 /** The writes of these keys are not in the call log, because their workloads have checkers of their own. */
-const UNLOGGED_PREFIXES = ['fed:', CACHED_KEY_PREFIX, APPENDED_KEY_PREFIX, WATCHED_KEY_PREFIX, LOAD_KEY_PREFIX];
+const UNLOGGED_PREFIXES = ['fed:', CACHED_KEY_PREFIX, TRANSACTION_KEY_PREFIX, WATCHED_KEY_PREFIX, LOAD_KEY_PREFIX];
 
 export function isLoggedKey(key: string): boolean {
   return !isCollectionKey(key) && !UNLOGGED_PREFIXES.some((one) => key.startsWith(one));

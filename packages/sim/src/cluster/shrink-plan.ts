@@ -62,6 +62,8 @@ class PlanShrinker {
       if (this.#plan.workload.eviction !== undefined)
         await this.#try(withWorkload(this.#plan, { eviction: undefined }));
       if (this.#plan.workload.watches !== undefined) await this.#try(withWorkload(this.#plan, { watches: undefined }));
+      if (this.#plan.workload.keyGroups !== undefined)
+        await this.#try(withWorkload(this.#plan, { keyGroups: undefined }));
       if (this.#plan.workload.feeds !== undefined) await this.#try(withWorkload(this.#plan, { feeds: undefined }));
       if (this.#plan.workload.ranges !== undefined) await this.#try(withWorkload(this.#plan, { ranges: undefined }));
       await this.#fewerCollections();

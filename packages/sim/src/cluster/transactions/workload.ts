@@ -18,13 +18,11 @@ import { SimulatedCrash } from '../../crash.ts';
 import type { SimRandom } from '../../random.ts';
 import { bytesToText, cacheDatabaseOf, LWW_DB, SECOND_TRANSACTION_DB } from '../buckets.ts';
 import type { ClusterWorld } from '../cluster-world.ts';
-import { type CommandBatch, type CommandBatchResult, sendCommands } from '../collections/send.ts';
 import type { ClusterPlan, TransactionWorkloadPlan } from '../plan.ts';
 import type { SimConnection } from '../sim-connection.ts';
 import type { SimMember } from '../sim-member.ts';
 import { freeJointSnapshot, readFromJointSnapshot } from './joint-snapshot-reader.ts';
-
-export const APPENDED_KEY_PREFIX = 'tx-';
+import { databaseOfKey, type KeyCommand, keyInDatabase, sendKeyCommands } from './key-commands.ts';
 
 /**
  * Follows two links, each given by a list's length, and appends to the first and the last key unless ARGV[1] is empty.
@@ -57,11 +55,6 @@ const SNAPSHOT_WITHIN_MS = 2000;
 
 type Result = Pick<ListAppendCall, 'outcome' | 'reads'>;
 
-interface KeyCommand {
-  readonly key: string;
-  readonly args: readonly string[];
-}
-
 export class TransactionWorkload {
   readonly #plan: TransactionWorkloadPlan;
   readonly #cluster: ClusterPlan;
@@ -82,11 +75,11 @@ export class TransactionWorkload {
     // Some keys share a slot, so that a lock can grow.
     this.#keys = Array.from({ length: plan.keys }, (_, n) => {
       const db = plan.secondDatabase !== undefined && n % 3 === 2 ? SECOND_TRANSACTION_DB : LWW_DB;
-      return `${APPENDED_KEY_PREFIX}${db}{${Math.max(n, 1)}}${n % 2 === 0 ? 'text' : 'list'}`;
+      return keyInDatabase(db, `{${Math.max(n, 1)}}${n % 2 === 0 ? 'text' : 'list'}`);
     });
     const databases = [LWW_DB, ...(cluster.workload.eviction === undefined ? [] : [cacheDatabaseOf(cluster.shape)])];
     this.#volatileKeys = databases.flatMap((db) =>
-      Array.from({ length: VOLATILE_KEYS }, (_, n) => `${APPENDED_KEY_PREFIX}${db}{${n + 1}}volatile`),
+      Array.from({ length: VOLATILE_KEYS }, (_, n) => keyInDatabase(db, `{${n + 1}}volatile`)),
     );
   }
 
@@ -110,7 +103,7 @@ export class TransactionWorkload {
     const final = new Map<string, readonly string[]>();
     for (const key of this.#keys) {
       const { code, outcome, results } = await world.settle(
-        send(connection, [readOf(key)], { timeoutMs: LAST_READ_MS }),
+        sendKeyCommands(connection, [readOf(key)], { timeoutMs: LAST_READ_MS }),
       );
       if (outcome !== 'applied') return [`after healing: ${key} cannot be read: ${code ?? outcome}`];
       final.set(key, marksOf(results[0]));
@@ -160,7 +153,7 @@ export class TransactionWorkload {
   /** Returns `undefined` if a fault has destroyed a part of the snapshot. */
   #readSnapshot(plan: JointSnapshotPlan): ListAppendCall['reads'] | undefined {
     try {
-      const texts = this.#keys.map((key) => readFromJointSnapshot(this.#world, plan, databaseOf(key), key));
+      const texts = this.#keys.map((key) => readFromJointSnapshot(this.#world, plan, databaseOfKey(key), key));
       return texts.includes(undefined) ? undefined : new Map(this.#keys.map((key, at) => [key, marksOf(texts[at])]));
     } catch (error) {
       if (error instanceof DamageError || error instanceof DiskError || error instanceof SimulatedCrash)
@@ -188,19 +181,19 @@ export class TransactionWorkload {
   }
 
   async #writeHint(connection: SimConnection, random: SimRandom): Promise<void> {
-    await send(connection, [volatileWriteOf(random.pick(this.#volatileKeys), random)], { level: 'one' });
+    await sendKeyCommands(connection, [volatileWriteOf(random.pick(this.#volatileKeys), random)], { level: 'one' });
     connection.close();
   }
 
   async #call(connection: SimConnection, name: string, random: SimRandom): Promise<void> {
-    const form = this.#plan.splitsReads === true && random.chance(0.6) ? 'read' : random.pick(FORMS);
+    const form = random.pick(FORMS);
     const pick = (count: number): string[] => [
       ...new Set(Array.from({ length: count }, () => random.pick(this.#keys))),
     ];
     const appends = form !== 'read' && form !== 'reading-script';
     const sent = (this.#events += 1);
     let result: Result;
-    if (form === 'read') result = await run(connection, pick(this.#plan.splitsReads === true ? 3 : 1), []);
+    if (form === 'read') result = await run(connection, pick(1), []);
     else if (form === 'append') result = await run(connection, [], appendsOf(name, pick(1)));
     else if (form === 'wide') result = await run(connection, pick(WIDE_KEYS), appendsOf(name, pick(WIDE_KEYS)));
     else if (form === 'multi') {
@@ -219,7 +212,7 @@ export class TransactionWorkload {
 /** Reads keys and then writes, in a transaction if that takes several commands. */
 async function run(connection: SimConnection, read: readonly string[], writes: readonly KeyCommand[]): Promise<Result> {
   const commands = [...read.map(readOf), ...writes];
-  const { outcome, results } = await send(connection, commands);
+  const { outcome, results } = await sendKeyCommands(connection, commands);
   const seen = results.length === commands.length ? read : [];
   return { outcome, reads: new Map(seen.map((key, at) => [key, marksOf(results[at])])) };
 }
@@ -230,38 +223,20 @@ async function appendUnderWatch(
   key: string,
   writes: readonly KeyCommand[],
 ): Promise<Result> {
-  const watch = await send(connection, [{ key, args: ['WATCH', key] }]);
+  const watch = await sendKeyCommands(connection, [{ key, args: ['WATCH', key] }]);
   const read = watch.outcome === 'applied' ? await run(connection, [key], []) : undefined;
   if (read?.outcome !== 'applied') return { outcome: 'rejected', reads: new Map() };
-  const { outcome } = await send(connection, writes, { form: 'multi' });
+  const { outcome } = await sendKeyCommands(connection, writes, { form: 'multi' });
   return { outcome, reads: outcome === 'applied' ? read.reads : new Map() };
 }
 
 async function followLinks(connection: SimConnection, name: string, keys: readonly string[]): Promise<Result> {
   const key = keys[0] as string;
-  const { outcome, results } = await send(connection, [{ key, args: ['EVAL', FOLLOW_LINKS, '1', key, name, ...keys] }]);
+  const { outcome, results } = await sendKeyCommands(connection, [
+    { key, args: ['EVAL', FOLLOW_LINKS, '1', key, name, ...keys] },
+  ]);
   const seen = (results[0] ?? []) as readonly (readonly [string, string])[];
   return { outcome, reads: new Map(seen.map(([one, marks]) => [one, marksOf(marks)])) };
-}
-
-/** Runs each command in the database of its key. The default level is `strict`, at which every read needs a leader. */
-async function send(
-  connection: SimConnection,
-  keyCommands: readonly KeyCommand[],
-  options: Partial<Pick<CommandBatch, 'form' | 'level' | 'timeoutMs'>> = {},
-): Promise<Pick<CommandBatchResult, 'code' | 'outcome' | 'results'>> {
-  const db = databaseOf((keyCommands[0] as KeyCommand).key);
-  const commands = keyCommands.flatMap(({ key, args }) =>
-    databaseOf(key) === db ? [args] : [['SELECT', String(databaseOf(key))], args, ['SELECT', String(db)]],
-  );
-  const form = commands.length === 1 ? 'alone' : 'multi';
-  const result = await sendCommands(connection, { db, level: 'strict', form, keys: [], commands, ...options });
-  return { ...result, results: result.results.filter((_, at) => result.commands[at]?.[0] !== 'SELECT') };
-}
-
-/** The first number in a key is its database. */
-function databaseOf(key: string): number {
-  return Number.parseInt(key.slice(APPENDED_KEY_PREFIX.length), 10);
 }
 
 function readOf(key: string): KeyCommand {
