@@ -12,6 +12,7 @@ import type { MembershipChangeStatus } from '@torc/ring/membership/change-result
 import type { FeedEdit, FeedQuery, FeedShare } from '@torc/wire/peer/feed-messages';
 import type { RequestCounts } from '@torc/ring/routing/request-counts';
 import type { ScannedKeys, ScanPageRequest } from '@torc/ring/scan/ring-scan';
+import type { SnapshotPage, SnapshotPageRequest } from '@torc/ring/scan/ring-snapshots';
 import type { RecoveryState } from '@torc/ring/membership/recovery-status';
 import type { ReplicaComparisonStats } from '@torc/ring/anti-entropy/anti-entropy';
 import { slotRanges, type SlotRange, type LocalKeyFilter, localKeyFilter } from '@torc/ring/routing/slot-ranges';
@@ -119,6 +120,11 @@ export class RingApi {
   /** Returns one page of a database's keys in name order (`docs/internals/key-index.md`). */
   names(request: Omit<NamePageRequest, 'deadlineMs'>): Promise<NamePage | RejectedOutcome> {
     return this.#member.names.page({ ...request, deadlineMs: this.#deadlineMs() });
+  }
+
+  /** Reads a page of the keys in one snapshot of a partition. */
+  snapshotPage(request: Omit<SnapshotPageRequest, 'deadlineMs'>): Promise<SnapshotPage | RejectedOutcome> {
+    return this.#member.snapshots.page({ ...request, deadlineMs: this.#deadlineMs() });
   }
 
   /** Counts a database's keys, including expired ones that are still stored. */

@@ -6,6 +6,7 @@ import {
   type Transport,
   FEATURE_ACL_USERS,
 } from '@torc/base/ports/transport';
+import type { Random } from '@torc/base/ports/random';
 import { protocolFeatures } from '@torc/base/protocol';
 import { PeerSilenceDetector } from '@torc/cluster/failure/detector';
 import { MIN_FORMAT_FOR_FEEDS, type Topology } from '@torc/cluster/topology/topology';
@@ -61,6 +62,7 @@ import { Router } from './routing/router.ts';
 import { ScriptBroadcast } from './routing/script-broadcast.ts';
 import { type PageDeps, PageSources } from './scan/page-sources.ts';
 import { RingFeeds } from './feed/ring-feeds.ts';
+import { RingSnapshots } from './scan/ring-snapshots.ts';
 import { RingCount } from './scan/ring-count.ts';
 import { RingNames } from './scan/ring-names.ts';
 import { RingScan } from './scan/ring-scan.ts';
@@ -109,7 +111,7 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
   const scripts = new ScriptBroadcast({ clock, peers, ring });
   const reports = new PeerDashboardReports({ clock, peers });
   const transactions = transactionsOf(opened, { peers, leaders, router });
-  const listings = listingsOf({ clock, node, ring, peers, leaders, router, stamps: local.stamps });
+  const listings = listingsOf({ clock, node, ring, peers, leaders, router, stamps: local.stamps }, opened.random);
   const { pubsubRelay, keyChangeRelay, waitRelay } = relaysOf(opened, { ring, peers, leaders, router });
   let eviction: EvictionPeers | undefined;
   const connect = (): void => {
@@ -501,11 +503,15 @@ function ringView({ engine, feeds, identity, ports, recordStore, stamps }: NodeP
   return ring;
 }
 
-function listingsOf(deps: PageDeps): Pick<RingParts, 'scans' | 'names' | 'keyCounts' | 'feeds'> {
+function listingsOf(
+  deps: PageDeps,
+  random: Random,
+): Pick<RingParts, 'scans' | 'names' | 'snapshots' | 'keyCounts' | 'feeds'> {
   const sources = new PageSources(deps);
   return {
     scans: new RingScan(deps, sources),
     names: new RingNames(deps, sources),
+    snapshots: new RingSnapshots({ ...deps, random: random.fork('listings') }, sources),
     keyCounts: new RingCount(deps, sources),
     feeds: new RingFeeds(deps, sources),
   };

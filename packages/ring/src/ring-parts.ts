@@ -27,6 +27,7 @@ import { Router } from './routing/router.ts';
 import { ScriptBroadcast } from './routing/script-broadcast.ts';
 import type { RingFeeds } from './feed/ring-feeds.ts';
 import type { RingCount } from './scan/ring-count.ts';
+import type { RingSnapshots } from './scan/ring-snapshots.ts';
 import type { RingNames } from './scan/ring-names.ts';
 import type { RingScan } from './scan/ring-scan.ts';
 import { RecoveryStatus } from './membership/recovery-status.ts';
@@ -96,6 +97,7 @@ export interface RingParts {
   readonly transactions: TransactionHost;
   readonly scans: RingScan;
   readonly names: RingNames;
+  readonly snapshots: RingSnapshots;
   readonly keyCounts: RingCount;
   readonly feeds: RingFeeds;
   readonly reports: PeerDashboardReports;

@@ -65,6 +65,7 @@ test('deleted keys are neither copied nor hashed, and still end a page', async (
   assert.ok(copied < 500, `${copied} keys were copied`);
 
   const hashes = t.mock.method(Cursors.prototype, 'of').mock;
-  assert.deepEqual(sorted((await send('KEYS *'))[0]), live);
+  const [[, listed]] = (await send('TORC.SCAN 0 COUNT 100')) as [[string, string[]]];
+  assert.deepEqual(sorted(listed), live);
   assert.equal(hashes.callCount(), 2 * live.length);
 });

@@ -9,13 +9,20 @@ import type { Call } from '../call.ts';
 import { TorcLimitError } from '../errors.ts';
 import { renderRejectedRequest, type ReplyRenderer } from '../render.ts';
 import { scanConsistencyLevelOf } from '../routing/levels.ts';
-import { forEachKeyOfPrefix, prefersNameOrder } from './name-pages.ts';
+import { collectKeysOfPrefix, prefersNameOrder } from './name-pages.ts';
 import { keyFilterForSlotsLedByThisNode } from '../routing/slots-scanned-by-this-node.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { isHiddenByOwnWrite, keysCreatedByOwnWrites, SCAN_FAILED_ERROR } from './listing-overlay.ts';
 import { positionsMatching } from './pattern-positions.ts';
-import { defineAsyncCommandHandlers, forEachAclReadableKey, MAX_RING_POSITION } from './walk.ts';
+import {
+  collectAclReadableKeys,
+  defineAsyncCommandHandlers,
+  forEachAclReadableKey,
+  isInOnePartition,
+  type KeyCollector,
+  MAX_RING_POSITION,
+} from './walk.ts';
 import {
   runAtDatabaseLeader,
   keyListerForCurrentTransaction,
@@ -34,17 +41,15 @@ const keys: CommandTableRow = {
   syntax: 'pattern:pattern',
   scansRing: true,
   ...defineAsyncCommandHandlers(async (call) => {
-    const glob = new Glob(call.copy(1));
-    const matches = new Matches(call, glob);
+    const matches = new Matches(call);
     if (call.origin.crossSlot !== undefined) return listForScript(call, matches);
-    const ordered = prefersNameOrder(call, glob.literalPrefix()) ? await listInNameOrder(call, glob) : undefined;
-    if (ordered !== undefined) return ordered;
-    return (await forEachAclReadableKey(call, matches.positions, matches.add)) ?? matches.render;
+    const ordered = prefersNameOrder(call, matches.prefix) ? await listInNameOrder(call, matches) : undefined;
+    return ordered ?? (await collectAclReadableKeys(call, matches.scope, matches)) ?? matches.render;
   }),
   ...defineWholeDatabaseHandlers(function* (call): TimeSlicedSteps {
-    const matches = new Matches(call, new Glob(call.copy(1)));
+    const matches = new Matches(call);
     yield* keyListerForCurrentTransaction(call).list(
-      { ...matches.positions, maxKeys: Infinity },
+      { ...matches.scope, maxKeys: Infinity },
       ifVisible(call, matches.add),
     );
     if (matches.error !== undefined) throw new TorcLimitError(matches.error);
@@ -53,23 +58,27 @@ const keys: CommandTableRow = {
 };
 
 /** The reply of KEYS. The keys are encoded as they are found, so that the last turn only copies bytes. */
-class Matches {
-  readonly positions: RingPositionRange;
+class Matches implements KeyCollector {
+  readonly scope: RingPositionRange & { readonly pattern: Uint8Array };
   readonly #glob: Glob;
   readonly #limits: NodeLimits;
-  readonly #found = new ReplyBuffer();
+  #found = new ReplyBuffer();
   #count = 0;
   #keyBytes = 0;
   /** The error reply, once the keys exceed the limits. */
   error: string | undefined;
 
-  constructor(call: Call, glob: Glob) {
-    this.#glob = glob;
-    this.positions = positionsMatching(this.#glob);
+  constructor(call: Call) {
+    const pattern = call.copy(1);
+    this.#glob = new Glob(pattern);
+    this.scope = { ...positionsMatching(this.#glob), pattern };
     this.#limits = call.node.limits;
   }
 
-  /** Returns true if the search can stop. */
+  get prefix(): Uint8Array {
+    return this.#glob.literalPrefix();
+  }
+
   readonly add: KeyFilter = (bytes, start, end) => {
     if (!this.#glob.isAll && !this.#glob.matches(bytes, start, end)) return false;
     this.#count += 1;
@@ -78,6 +87,12 @@ class Matches {
     if (this.#count <= listedKeys && this.#keyBytes <= listedKeyBytes) this.#found.bulk(bytes, start, end);
     else this.error = `ERR more than ${listedKeys} keys or ${listedKeyBytes} bytes match: use SCAN`;
     return this.error !== undefined;
+  };
+
+  readonly reset = (): void => {
+    if (this.#count > 0) this.#found = new ReplyBuffer();
+    this.#count = 0;
+    this.#keyBytes = 0;
   };
 
   readonly render: ReplyRenderer = (reply) => {
@@ -89,23 +104,21 @@ class Matches {
 }
 
 /** Resolves to `undefined` if only a scan can find the keys. */
-async function listInNameOrder(call: Call, glob: Glob): Promise<ReplyRenderer | undefined> {
-  const { db, ringHost, session } = call;
-  const matches = new Matches(call, glob);
-  const isVisible = session.visibleKeys(db);
-  const listing = { prefix: glob.literalPrefix(), isWanted: ringHost && keyFilterForSlotsLedByThisNode(ringHost, db) };
-  const add = (key: Uint8Array): boolean =>
-    isVisible?.(key, 0, key.length) !== false && matches.add(key, 0, key.length);
-  const failed = await forEachKeyOfPrefix(call, listing, add);
-  if (failed === undefined) return matches.render;
-  return failed.code === 'unsupported' ? undefined : renderRejectedRequest(failed);
+async function listInNameOrder(call: Call, matches: Matches): Promise<ReplyRenderer | undefined> {
+  const isVisible = call.session.visibleKeys(call.db);
+  const add: KeyFilter = (...key) => isVisible?.(...key) !== false && matches.add(...key);
+  const failed = await collectKeysOfPrefix(call, matches.scope.pattern, { add, reset: matches.reset });
+  if (failed?.code !== 'unsupported') return failed === undefined ? matches.render : renderRejectedRequest(failed);
+  matches.reset();
+  return undefined;
 }
 
 async function listForScript(call: Call, matches: Matches): Promise<ReplyRenderer> {
   const isVisible = aclReadableKeyFilter(call) ?? (() => true);
   const add: KeyFilter = (bytes, start, end) =>
     !isHiddenByOwnWrite(call, bytes.subarray(start, end)) && matches.add(bytes, start, end);
-  const failed = await forEachAclReadableKey(call, { ...matches.positions, ignoresKeyScope: true }, add, isVisible);
+  const scope = { ...matches.scope, ignoresKeyScope: true };
+  const failed = await collectAclReadableKeys(call, scope, { add, reset: matches.reset }, isVisible);
   if (failed !== undefined) throw new TorcLimitError(SCAN_FAILED_ERROR);
   for (const key of keysCreatedByOwnWrites(call)) if (isVisible(key, 0, key.length)) matches.add(key, 0, key.length);
   if (matches.error !== undefined) throw new TorcLimitError(matches.error);
@@ -142,15 +155,15 @@ function* countKeys(call: Call): TimeSlicedSteps {
   call.reply.integer(yield* keyListerForCurrentTransaction(call).countExactly());
 }
 
-/** Needed while a node runs release 0.5, and until the keys of a large flush have been freed. */
+/** Needed until the keys of a large flush have been freed. */
 async function countByScan(call: Call): Promise<ReplyRenderer> {
   let count = 0;
-  const counted = (): boolean => {
+  const add = (): boolean => {
     count += 1;
     return false;
   };
   // Count all keys regardless of the user's ACL, as a standalone node does.
-  const failed = await forEachAclReadableKey(call, {}, counted, () => true);
+  const failed = await collectAclReadableKeys(call, {}, { add, reset: () => (count = 0) }, () => true);
   return failed ?? ((reply) => reply.integer(count));
 }
 
@@ -171,6 +184,9 @@ const randomkey: CommandTableRow = {
     const pick = new RandomPick(call);
     let failed = await forEachAclReadableKey(call, { from: pick.from }, pick.visit);
     if (pick.key === undefined) failed ??= await forEachAclReadableKey(call, {}, pick.visit);
+    // A key that is being renamed can evade the pages of a ring's scan, but not a snapshot.
+    if (pick.key === undefined && call.ringHost !== undefined && isInOnePartition(call.ringHost, call.db, {}))
+      failed ??= await collectAclReadableKeys(call, {}, { add: pick.visit, reset: () => (pick.key = undefined) });
     return failed ?? ((reply) => reply.value(pick.key ?? null));
   }),
   ...defineWholeDatabaseHandlers(function* (call): TimeSlicedSteps {

@@ -1,18 +1,21 @@
 /** Reads keys in name order, on a standalone node and on a ring (`docs/internals/key-index.md`). */
+import { Glob } from '@torc/base/glob';
 import type { ValueType } from '@torc/base/record/value-type';
-import {
-  NAME_PAGE_ENTRIES,
-  type NamePage,
-  namePageCollector,
-  type NameVisitor,
-  type NameWalkFailure,
-} from '@torc/node/store/name-walk';
+import { NAME_PAGE_ENTRIES, type NamePage, namePageCollector, type NameWalkFailure } from '@torc/node/store/name-walk';
 import { type RejectedOutcome, rejectedOutcome } from '@torc/ring/outcome';
 import { type NameRange, nameRangeAfter, nameRangeOfPrefix } from '@torc/storage/key-index/name-range';
 import type { Call } from '../call.ts';
 import { scanConsistencyLevelOf } from '../routing/levels.ts';
+import { keyFilterForSlotsLedByThisNode } from '../routing/slots-scanned-by-this-node.ts';
 import { positionsOfPrefix } from './pattern-positions.ts';
-import { interruptionOfWalk, MAX_WALK_MS, PAGE_KEYS } from './walk.ts';
+import {
+  collectRingSnapshot,
+  interruptionOfWalk,
+  isInOnePartition,
+  type KeyCollector,
+  MAX_WALK_MS,
+  PAGE_KEYS,
+} from './walk.ts';
 
 /** SCAN returns a whole prefix at once if it has at most this many pages, keys and bytes. */
 const WHOLE_PREFIX = { pages: 8, keys: 10_000, bytes: 1024 * 1024 };
@@ -67,27 +70,31 @@ export function prefersNameOrder({ db, node, ringHost }: Call, prefix: Uint8Arra
 }
 
 /**
- * Visits all keys of a prefix, until `visit` returns true. A standalone node reads them from one snapshot. After a
- * rejection as `unsupported`, the caller must start again with a scan.
+ * Lists the keys that begin with a pattern's literal prefix. They come from one snapshot, unless they are in several
+ * partitions. After a rejection as `unsupported`, the caller must start again with a scan.
  */
-export async function forEachKeyOfPrefix(
+export async function collectKeysOfPrefix(
   call: Call,
-  listing: PrefixListing,
-  visit: NameVisitor,
+  pattern: Uint8Array,
+  collector: KeyCollector,
 ): Promise<RejectedOutcome | undefined> {
   const { db, node, ringHost } = call;
-  let range = nameRangeOfPrefix(listing.prefix);
+  const prefix = new Glob(pattern).literalPrefix();
+  const positions = positionsOfPrefix(prefix);
+  const visit = (key: Uint8Array): boolean => collector.add(key, 0, key.length);
+  let range = nameRangeOfPrefix(prefix);
   if (ringHost === undefined) {
-    const end = await node.names(
-      { db, positions: [positionsOfPrefix(listing.prefix)], range, maxEntries: Infinity },
-      visit,
-    );
+    const walk = { db, positions: [positions], range, maxEntries: Infinity, needsOneSnapshot: true };
+    const end = await node.names(walk, visit);
     return 'failure' in end ? rejectedOutcome(REJECTION_CODES[end.failure], end.text) : undefined;
   }
+  if (isInOnePartition(ringHost, db, positions))
+    return collectRingSnapshot(call, ringHost, { ...positions, pattern, inNameOrder: true }, collector);
+  const isWanted = keyFilterForSlotsLedByThisNode(ringHost, db);
   for (const endMs = ringHost.ring.monotonicMs() + MAX_WALK_MS; ; ) {
     const page =
       interruptionOfWalk(call, ringHost.ring, endMs) ??
-      (await readNamePage(call, { ...listing, range, count: 4 * PAGE_KEYS }));
+      (await readNamePage(call, { prefix, isWanted, range, count: 4 * PAGE_KEYS }));
     if ('outcome' in page) return page;
     if (page.keys.some(visit) || page.last === undefined) return undefined;
     range = nameRangeAfter(range, page.last);

@@ -1,11 +1,12 @@
 /** Iterates over the keys of a database, on a standalone node and on a ring. */
+import { asciiBytes } from '@torc/base/bytes';
 import type { Level, RejectedOutcome, RingApi } from '@torc/control/ring-api';
 import { firstCursorAtRingPosition } from '@torc/ring/scan/cursor';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call, ServicesForCommands } from '../call.ts';
 import { renderRejectedRequest, type ReplyRenderer } from '../render.ts';
 import { scanConsistencyLevelOf } from '../routing/levels.ts';
-import type { RingPositionFilter } from '../ring-access.ts';
+import type { RingAccess, RingPositionFilter } from '../ring-access.ts';
 import { keyFilterForSlotsLedByThisNode } from '../routing/slots-scanned-by-this-node.ts';
 import type { CommandTableRow } from '../table/row.ts';
 
@@ -55,6 +56,83 @@ export async function forEachAclReadableKey(
   const level = scanConsistencyLevelOf(call);
   const failed = await scanRingKeys(call, ringHost.ring, { db, level, from, to, isWanted, take });
   return failed && renderRejectedRequest(failed);
+}
+
+/** Receives the keys of a listing. */
+export interface KeyCollector {
+  /** Returns true to stop. A key's bytes are valid only during the call. */
+  readonly add: KeyFilter;
+  /** Discards the keys so far, because the listing starts again. */
+  readonly reset: () => void;
+}
+
+interface CollectionScope extends KeyWalkScope {
+  /** A ring may omit the keys that do not match this glob pattern. */
+  readonly pattern?: Uint8Array;
+}
+
+/**
+ * Like `forEachAclReadableKey`, but the keys come from one snapshot if they are in one partition, as those of an
+ * unsharded database or of a hash tag are.
+ */
+export async function collectAclReadableKeys(
+  call: Call,
+  scope: CollectionScope,
+  collector: KeyCollector,
+  isVisible: KeyFilter | undefined = call.session.visibleKeys(call.db),
+): Promise<ReplyRenderer | undefined> {
+  const { db, ringHost } = call;
+  if (ringHost !== undefined && isInOnePartition(ringHost, db, scope)) {
+    const add: KeyFilter = (...key) => isVisible?.(...key) !== false && collector.add(...key);
+    const failed = await collectRingSnapshot(call, ringHost, scope, { add, reset: collector.reset });
+    if (failed?.code !== 'unsupported') return failed && renderRejectedRequest(failed);
+    collector.reset();
+  }
+  return forEachAclReadableKey(call, scope, collector.add, isVisible);
+}
+
+const ANY_KEY = asciiBytes('*');
+
+export function isInOnePartition(
+  { leaders }: RingAccess,
+  db: number,
+  { from = 0, to = MAX_RING_POSITION }: KeyWalkScope,
+): boolean {
+  return leaders.partitionAt(db, from) === leaders.partitionAt(db, to);
+}
+
+/**
+ * Lists one snapshot of a partition. After a rejection as `unsupported`, the caller must start again in another way.
+ */
+export async function collectRingSnapshot(
+  call: Call,
+  ringHost: RingAccess,
+  scope: CollectionScope & { readonly inNameOrder?: boolean },
+  collector: KeyCollector,
+): Promise<RejectedOutcome | undefined> {
+  const { db, node } = call;
+  const { ring } = ringHost;
+  const { from = 0, to = MAX_RING_POSITION, pattern = ANY_KEY, inNameOrder = false } = scope;
+  const fitsMessage = pattern.length <= node.limits.keyBytes;
+  const request = {
+    bucket: db,
+    from,
+    to,
+    level: scanConsistencyLevelOf(call),
+    isWanted: scope.ignoresKeyScope === true ? undefined : keyFilterForSlotsLedByThisNode(ringHost, db),
+    pattern: fitsMessage ? pattern : ANY_KEY,
+    inNameOrder: fitsMessage && inNameOrder,
+  };
+  const endMs = ring.monotonicMs() + MAX_WALK_MS;
+  let token = 0;
+  do {
+    const page = interruptionOfWalk(call, ring, endMs) ?? (await ring.snapshotPage({ ...request, token }));
+    if ('outcome' in page) return page;
+    if (page.isFirst) collector.reset();
+    if (page.keys.some((key) => collector.add(key, 0, key.length))) return undefined;
+    token = page.next;
+  } while (token !== 0);
+  return undefined;
 }
 
 export const PAGE_KEYS = 1024;

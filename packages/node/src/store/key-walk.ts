@@ -5,7 +5,7 @@
  * starts right after the last key of the previous page. A key that exists during the whole scan is therefore returned
  * exactly once. A key that is added or deleted during the scan may or may not be returned.
  */
-import { isSoleTombstone, winningSiblingType } from '@torc/base/record/encoded-record';
+import { isSoleTombstone, winningSiblingIsTombstone, winningSiblingType } from '@torc/base/record/encoded-record';
 import { type ValueType, visibleTypeOf } from '@torc/base/record/value-type';
 import type { Engine } from '@torc/storage/engine';
 import { type EngineKey, keyRangeOfRingPositions } from '@torc/storage/key';
@@ -37,6 +37,8 @@ export interface KeyWalkOptions {
    * `MAX_SCAN_PAGE_OVERSHOOT_RECORDS` more records are read, so that keys with the same ring position stay on one page.
    */
   readonly maxKeys: number;
+  /** Called for each expired key that is still stored. */
+  readonly onExpired?: ((key: EngineKey) => void) | undefined;
 }
 
 /**
@@ -48,14 +50,17 @@ export type NextScanPageStart = { readonly nextPosition: number } | { readonly p
 /** Called for each live key, whose bytes are valid only during the call. Return `true` to end the page. */
 export type KeyVisitor = (key: EngineKey, type: ValueType) => boolean;
 
+/** Like `KeyVisitor`. A promise pauses the walk, which keeps its snapshot meanwhile. */
+export type PausingKeyVisitor = (key: EngineKey, type: ValueType) => boolean | Promise<boolean>;
+
 export async function walkKeys(
   engine: Engine,
   bucket: number,
   options: KeyWalkOptions,
   isLive: (walk: RecordWalk) => boolean,
-  visit: KeyVisitor,
+  visit: PausingKeyVisitor,
 ): Promise<NextScanPageStart> {
-  const { from, to, afterKey, maxKeys } = options;
+  const { from, to, afterKey, maxKeys, onExpired } = options;
   const snapshot = engine.snapshots.take();
   try {
     const walk = new RecordWalk(
@@ -75,8 +80,10 @@ export async function walkKeys(
       const hasValue = !isSoleTombstone(walk.recordBytes, walk.recordStart) && isLive(walk);
       if (hasValue) live += 1;
       else dead += 1;
-      const wantsNoMore =
+      if (!hasValue && !winningSiblingIsTombstone(walk.recordBytes, walk.recordStart)) onExpired?.(walk.key);
+      const verdict =
         hasValue && visit(walk.key, visibleTypeOf(winningSiblingType(walk.recordBytes, walk.recordStart)));
+      const wantsNoMore = typeof verdict === 'boolean' ? verdict : await verdict;
       if (wantsNoMore || Math.max(live - maxKeys, dead - maxDead) >= MAX_SCAN_PAGE_OVERSHOOT_RECORDS)
         return { place: walk.place() };
       if ((live + dead) % PAUSE_EVERY === 0) await engine.pause();

@@ -34,9 +34,11 @@ export interface NameWalkHost {
   readonly engine: Engine;
   readonly clock: Clock;
   readonly keyLocks: Pick<KeyLocks, 'barrierOf'>;
+  /** The time by which values expire. */
+  wallMs(): number;
   /** Whether the version in a record's header is neither deleted nor expired. */
-  isWinnerLive(header: Uint8Array): boolean;
-  isLive(walk: RecordWalk): boolean;
+  isWinnerLive(header: Uint8Array, wallMs: number): boolean;
+  isLive(walk: RecordWalk, wallMs: number): boolean;
   /** Throws if the node is stopping. */
   requireRunning(): void;
 }
@@ -48,14 +50,16 @@ export interface NameWalkOptions extends NameScope {
   readonly indexWaitMs?: number | undefined;
   /** The walk ends after this many entries, live or not. */
   readonly maxEntries: number;
+  /** Whether the walk fails if it loses a name file, instead of continuing in a new snapshot. */
+  readonly needsOneSnapshot?: boolean;
   /** Called in the turn of each snapshot. The walk fails unless it returns true. */
   readonly mayRead?: () => boolean;
   /** The key is valid until the promise resolves. */
   readonly onExpired?: ((key: EngineKey) => Promise<void>) | undefined;
 }
 
-/** Receives a copy of each key, and returns true to end the walk. */
-export type NameVisitor = (name: Uint8Array) => boolean;
+/** Receives a copy of each key, and returns true to end the walk. A promise pauses the walk. */
+export type NameVisitor = (name: Uint8Array) => boolean | Promise<boolean>;
 
 export interface NameWalkEnd {
   /** The last name that was examined, which need not exist. It is undefined if the range has no further names. */
@@ -89,10 +93,14 @@ export async function walkNames(
   const untilMs = clock.monotonicMs() + (indexWaitMs ?? 0);
   let { range } = options;
   let last: Uint8Array | undefined;
+  const endsAt = (name: Uint8Array, isEnd: boolean): boolean => {
+    if (isEnd) last = name;
+    return isEnd;
+  };
   const visitOnce: NameVisitor = (name) => {
     range = nameRangeAfter(range, name);
-    if (visit(name)) last = name;
-    return last !== undefined;
+    const verdict = visit(name);
+    return typeof verdict === 'boolean' ? endsAt(name, verdict) : verdict.then((isEnd) => endsAt(name, isEnd));
   };
   if (indexWaitMs !== undefined && solePositionOf(options) === undefined) engine.parts.keyIndex.start(db);
   for (;;) {
@@ -102,6 +110,7 @@ export async function walkNames(
     const end = failure === undefined ? await walkSnapshot(host, { ...options, range }, visitOnce) : undefined;
     if (end !== undefined || last !== undefined) return end ?? { last };
     if (failure !== undefined && (failure.failure !== 'building' || clock.monotonicMs() >= untilMs)) return failure;
+    if (options.needsOneSnapshot === true) return { failure: 'no-index', text: 'a file of the key index was lost' };
     await sleep(clock, INDEX_POLL_MS);
   }
 }
@@ -153,6 +162,7 @@ async function walkCursor(
   visit: NameVisitor,
 ): Promise<NameWalkEnd> {
   const { key, header } = cursor;
+  const wallMs = host.wallMs();
   let last: Uint8Array | undefined;
   for (let nameBytes = 0, pausedAt = 0, expired = 0; ; ) {
     const code = cursor.next();
@@ -166,9 +176,12 @@ async function walkCursor(
     let isFull = cursor.entries + expired * EXPIRY_ENTRIES >= maxEntries;
     if (type === undefined || type === visibleTypeOf(winningSiblingType(header, 0))) {
       const isLive =
-        host.isWinnerLive(header) || (siblingCount(header, 0) > 1 && (await hasLiveSibling(host, snapshot, key)));
-      if (isLive) isFull = visit(key.bytes.slice(key.start, key.end)) || isFull;
-      else if (onExpired !== undefined && !winningSiblingIsTombstone(header, 0)) {
+        host.isWinnerLive(header, wallMs) ||
+        (siblingCount(header, 0) > 1 && (await hasLiveSibling(host, snapshot, key, wallMs)));
+      if (isLive) {
+        const verdict = visit(key.bytes.slice(key.start, key.end));
+        isFull = (typeof verdict === 'boolean' ? verdict : await verdict) || isFull;
+      } else if (onExpired !== undefined && !winningSiblingIsTombstone(header, 0)) {
         expired += 1;
         await onExpired(key);
       }
@@ -183,7 +196,12 @@ async function walkCursor(
   }
 }
 
-async function hasLiveSibling(host: NameWalkHost, snapshot: Snapshot, key: EngineKey): Promise<boolean> {
+async function hasLiveSibling(
+  host: NameWalkHost,
+  snapshot: Snapshot,
+  key: EngineKey,
+  wallMs: number,
+): Promise<boolean> {
   const from = key.bytes.slice(0, key.end);
   const walk = new RecordWalk(
     host.engine,
@@ -191,5 +209,5 @@ async function hasLiveSibling(host: NameWalkHost, snapshot: Snapshot, key: Engin
     { from, to: successorKey(from) },
     host.engine.parts.blocks.keysOnly,
   );
-  return (await walk.begin()) && host.isLive(walk);
+  return (await walk.begin()) && host.isLive(walk, wallMs);
 }

@@ -31,7 +31,7 @@ export interface ListKeysOptions extends Omit<KeyWalkOptions, 'to'> {
   /** The last position to read. Default: the last of the ring. */
   readonly to?: number;
   /** Called for each expired key that is still stored, and that the transaction has not written. */
-  readonly onExpired?: (key: EngineKey) => void;
+  readonly onExpired?: ((key: EngineKey) => void) | undefined;
 }
 
 export class TransactionKeyLister {

@@ -84,14 +84,15 @@ async function continueTag(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: 
 async function readTag(deps: KeyScanDeps, ask: ListKeysRequest, list: TagKeys, deadlineMs: number): Promise<boolean> {
   const { clock, cursors, node } = deps;
   const { bucket, position } = list.tag;
-  const snapshot = node.engine.snapshots.take();
+  const [snapshot, wallMs] = [node.engine.snapshots.take(), node.wallMs()];
   try {
     const range = keyRangeOfRingPositions(bucket, position, position);
     const walk = new RecordWalk(node.engine, snapshot, range, node.engine.parts.blocks.keysOnly);
     let records = 0;
     for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
       const place = mayBeListed(ask, walk) ? cursors.of(walk.key) % CURSORS_PER_RING_POSITION : -1;
-      if (place >= list.firstPlace && place < list.endPlace && isLive(deps, ask, walk)) list.add(place, walk.key);
+      if (place >= list.firstPlace && place < list.endPlace && isLive(deps, ask, walk, wallMs))
+        list.add(place, walk.key);
       if ((records += 1) % PAUSE_EVERY !== 0) continue;
       await node.engine.pause();
       if (clock.monotonicMs() >= deadlineMs) return false;
@@ -103,8 +104,8 @@ async function readTag(deps: KeyScanDeps, ask: ListKeysRequest, list: TagKeys, d
   }
 }
 
-function isLive(deps: KeyScanDeps, { fromAnyReplica }: ListKeysRequest, walk: RecordWalk): boolean {
-  if (deps.node.isLive(walk)) return true;
+function isLive(deps: KeyScanDeps, { fromAnyReplica }: ListKeysRequest, walk: RecordWalk, wallMs: number): boolean {
+  if (deps.node.isLive(walk, wallMs)) return true;
   if (!fromAnyReplica && !winningSiblingIsTombstone(walk.recordBytes, walk.recordStart))
     deleteExpiredKey(deps, walk.key);
   return false;
@@ -127,7 +128,7 @@ async function walkPage(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: num
   let [records, position, emptyBelow] = [0, -1, 0];
   const isFull = (): boolean => page.length >= limit || page.next < END_CURSOR || records >= PAGE_RECORDS;
   const { keysOnly } = node.engine.parts.blocks;
-  const snapshot = node.engine.snapshots.take();
+  const [snapshot, wallMs] = [node.engine.snapshots.take(), node.wallMs()];
   try {
     for (const { from, to } of ranges) {
       // Skip a range that is known to be empty. While reading an earlier range, the iterator found that the next stored
@@ -144,7 +145,7 @@ async function walkPage(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: num
           return listed(firstCursorAtRingPosition(walk.key.position));
         position = walk.key.position;
         const cursor = mayBeListed(ask, walk) ? cursors.of(walk.key) : -1;
-        if (cursor >= 0 && cursor < page.next && isLive(deps, ask, walk)) page.add(cursor, walk.place().key);
+        if (cursor >= 0 && cursor < page.next && isLive(deps, ask, walk, wallMs)) page.add(cursor, walk.place().key);
         records += 1;
         if (records % PAUSE_EVERY !== 0) continue;
         if (page.length > 2 * PEER_LIMITS.pageEntries) return TOO_LARGE;

@@ -47,6 +47,8 @@ export interface PositionsToRead {
 interface AskAllOptions {
   /** While a source reports that it is working, the deadline moves, up to this long from the start. */
   readonly maxWaitMs?: number | undefined;
+  /** The first protocol that has the request. The read is rejected as `unsupported` if a source lacks it. */
+  readonly minProtocol?: number;
   /** Whether the replies of only some sources are a result. */
   readonly suffices?: (replies: readonly ReplyBody[]) => boolean;
 }
@@ -111,10 +113,7 @@ export class PageSources {
     return { shares: [...shares.values()], next: from };
   }
 
-  /**
-   * Asks all sources of the positions until they answer in the same attempt, and resolves to their replies. The
-   * requests need protocol 6.
-   */
+  /** Asks all sources of the positions until they answer in the same attempt, and resolves to their replies. */
   async askAll(
     read: PositionsToRead & AskAllOptions,
     requestOf: (share: AskedPositions, sources: number) => SourceRequest,
@@ -129,7 +128,7 @@ export class PageSources {
     for (let attempt = 0; clock.monotonicMs() < deadlineMs; attempt += 1) {
       if (peers.isClosed) return rejectedOutcome('stopped', 'the node is stopping');
       const { shares } = this.sharesOf(read, attempt);
-      const older = shares.find(({ actor }) => (peers.protocols.of(actor) ?? 6) < 6);
+      const older = shares.find(({ actor }) => (peers.protocols.of(actor) ?? Infinity) < (read.minProtocol ?? 0));
       if (older !== undefined)
         return rejectedOutcome(
           'unsupported',
@@ -144,9 +143,8 @@ export class PageSources {
         if (reply?.kind !== 'refused') continue;
         const code = FINAL_REFUSALS[reply.code];
         if (code !== undefined) return rejectedOutcome(code, reply.text);
-        if (reply.code !== 'rebuilding') continue;
-        text = reply.text;
-        deadlineMs = Math.min(clock.monotonicMs() + timeoutMs, latestMs);
+        if (reply.code === 'rebuilding' || reply.code === 'too-busy') text = reply.text;
+        if (reply.code === 'rebuilding') deadlineMs = Math.min(clock.monotonicMs() + timeoutMs, latestMs);
       }
       if (attempt > 0) await sleep(clock, RETRY_MS);
     }

@@ -13,16 +13,15 @@ import {
   namePageCollector,
   type NameWalkFailure,
 } from '@torc/node/store/name-walk';
-import { compareKeys, type EngineKey } from '@torc/storage/key';
+import { compareKeys } from '@torc/storage/key';
 import type { NameRange } from '@torc/storage/key-index/name-range';
-import { RecordView } from '@torc/storage/read/record-view';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import type { ListNamesReply } from '@torc/wire/peer/listing-messages';
 import type { PeerRefusalCode } from '@torc/wire/peer/messages';
 import type { RejectedOutcome } from '../outcome.ts';
 import { refusalReply, type ReplyBody, type RequestBody } from '../peers/peer-request.ts';
 import type { PageDeps, PageSources, PositionsToRead } from './page-sources.ts';
-import { deleteExpiredKey, NOT_HERE, SOURCE_WAIT_MS, SourceCheck } from './source-check.ts';
+import { loadAndDeleteExpiredKey, NOT_HERE, SOURCE_WAIT_MS, SourceCheck } from './source-check.ts';
 
 /** Each source is asked for twice its share of a page, and for at least this many keys. */
 const MIN_KEYS = 32;
@@ -108,19 +107,13 @@ export class RingNames {
         indexWaitMs: ask.indexWaitMs,
         maxEntries: NAME_PAGE_ENTRIES,
         mayRead: () => check.begin() || this.#bugs.checksEarly,
-        onExpired: ask.fromAnyReplica ? undefined : (key) => this.#expire(key),
+        onExpired: ask.fromAnyReplica ? undefined : (key) => loadAndDeleteExpiredKey(this.#deps, key),
       },
       namePageCollector(keys, ask.limit),
     );
     if ('failure' in end) return refusalReply(REFUSAL_CODES[end.failure], end.text);
     const isConfirmed = (this.#bugs.checksEarly && check.terms === undefined) || (await check.confirm(deadlineMs));
     return isConfirmed ? { kind: 'listed-names', keys, last: end.last } : NOT_HERE;
-  }
-
-  /** The walk has read only the key's name file, so its table's block may be on disk. */
-  async #expire(key: EngineKey): Promise<void> {
-    await this.#deps.node.engine.load([key], new RecordView());
-    deleteExpiredKey(this.#deps, key);
   }
 }
 

@@ -13,6 +13,7 @@ import { sleep } from '@torc/node/time/sleep';
 import { EngineKey } from '@torc/storage/key';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { rejectedOutcome, type RejectedOutcome } from '../outcome.ts';
+import { withSloppyAdvice } from '../routing/request-failures.ts';
 import {
   Cursors,
   CURSORS_PER_RING_POSITION,
@@ -83,10 +84,8 @@ export class RingScan {
   async page(operation: ScanPageRequest): Promise<ScannedKeys | RejectedOutcome> {
     let { cursor } = operation;
     if (!Number.isSafeInteger(cursor) || cursor < 0) return rejectedOutcome('bad-cursor', 'invalid scan cursor');
-    const { peers } = this.#deps;
     const position = Math.floor(cursor / CURSORS_PER_RING_POSITION);
-    // Release 0.5 ends its pages anywhere.
-    if (isLocalCursor(cursor) && peers.protocols.allHave(6)) {
+    if (isLocalCursor(cursor)) {
       if (operation.isExact === true) return rejectedOutcome('bad-cursor', 'the scan cursor has expired: start again');
       return this.page({ ...operation, cursor: firstCursorAtRingPosition(position) });
     }
@@ -128,7 +127,8 @@ export class RingScan {
       if (page.failure !== undefined) return page.failure;
       if (attempt > 0) await sleep(clock, RETRY_MS);
     }
-    return rejectedOutcome('unavailable', 'a partition could not be scanned: no leader answered before the deadline');
+    const why = 'a partition could not be scanned: no leader answered before the deadline';
+    return rejectedOutcome('unavailable', withSloppyAdvice(why, operation.level));
   }
 
   async #round(operation: ScanPageRequest, partitions: number, attempt: number): Promise<Page> {

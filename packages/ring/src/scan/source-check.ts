@@ -8,6 +8,7 @@
 import { hashRangeIdOf } from '@torc/cluster/ring/doubling';
 import type { TorcNode } from '@torc/node/node';
 import { EngineKey } from '@torc/storage/key';
+import { RecordView } from '@torc/storage/read/record-view';
 import type { PositionsRequest } from '@torc/wire/peer/listing-messages';
 import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
@@ -78,6 +79,12 @@ export function deleteExpiredKey({ leaders, node }: SourceDeps, { bucket, bytes,
   const partition = leaders.partitions.at(bucket, key.position);
   if (partition !== undefined)
     node.engine.withLoaded(() => node.backgroundWriter.expire(partition, key, node.wallMs()));
+}
+
+/** A walk in name order has read only the key's name file, so its table's block may be on disk. */
+export async function loadAndDeleteExpiredKey(deps: SourceDeps, key: EngineKey): Promise<void> {
+  await deps.node.engine.load([key], new RecordView());
+  deleteExpiredKey(deps, key);
 }
 
 /**

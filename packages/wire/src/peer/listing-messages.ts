@@ -85,6 +85,28 @@ export interface CountKeysReply extends Reply {
   readonly count: number;
 }
 
+/** Requests a page of the live keys in one snapshot of one partition, since protocol 7. */
+export interface ListSnapshotRequest extends PositionsRequest {
+  readonly kind: 'list-snapshot';
+  /** The `next` of the previous page, or 0: u53. The receiver takes a new snapshot unless it knows the token. */
+  readonly token: number;
+  /** Only the keys that match this glob pattern are listed. */
+  readonly pattern: Uint8Array;
+  /** Whether to read only the pattern's literal prefix, in name order. */
+  readonly inNameOrder: boolean;
+  /** Whether a leader takes the snapshot only after the partition's intents have been resolved. */
+  readonly awaitsIntents: boolean;
+}
+
+export interface ListSnapshotReply extends Reply {
+  readonly kind: 'listed-snapshot';
+  /** Whether the page is the first of a new snapshot, so that earlier pages must be discarded. */
+  readonly isFirst: boolean;
+  /** The token of the next page, or 0 after the last: u53. */
+  readonly next: number;
+  readonly keys: readonly Uint8Array[];
+}
+
 export type ListingMessage =
   | ListKeysRequest
   | ListKeysByTypeRequest
@@ -93,4 +115,6 @@ export type ListingMessage =
   | ListNamesReply
   | KeyIndexUseMessage
   | CountKeysRequest
-  | CountKeysReply;
+  | CountKeysReply
+  | ListSnapshotRequest
+  | ListSnapshotReply;

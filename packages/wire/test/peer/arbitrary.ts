@@ -129,6 +129,21 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
   'index-keys': fields({ kind: only('index-keys'), stamp: u53, bucket: u16 }),
   'count-keys': fields({ kind: only('count-keys'), ...positions }),
   'counted-keys': fields({ kind: only('counted-keys'), ...reply, count: u53 }),
+  'list-snapshot': fields({
+    kind: only('list-snapshot'),
+    ...positions,
+    token: u53,
+    pattern: bytes,
+    inNameOrder: fc.boolean(),
+    awaitsIntents: fc.boolean(),
+  }),
+  'listed-snapshot': fields({
+    kind: only('listed-snapshot'),
+    ...reply,
+    isFirst: fc.boolean(),
+    next: u53,
+    keys: fc.array(bytes, { maxLength: 5 }),
+  }),
   'edit-feed': fields({
     kind: only('edit-feed'),
     ...positions,

@@ -81,6 +81,18 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     ranges: [{ from: 0xc9000000, to: 0xc9ffffff }],
   },
   'counted-keys': { kind: 'counted-keys', ...reply, count: 300 },
+  'list-snapshot': {
+    kind: 'list-snapshot',
+    ...request,
+    bucket: 1,
+    fromAnyReplica: false,
+    ranges: [{ from: 0, to: 0xffffffff }],
+    token: 0,
+    pattern: asciiBytes('b*'),
+    inNameOrder: false,
+    awaitsIntents: true,
+  },
+  'listed-snapshot': { kind: 'listed-snapshot', ...reply, isFirst: true, next: 300, keys: [asciiBytes('b')] },
   'edit-feed': { kind: 'edit-feed', ...request, ...firstGroup, action: 'start', keepSeconds: 60 },
   'feed-edited': { kind: 'feed-edited', ...reply },
   'read-feed': {

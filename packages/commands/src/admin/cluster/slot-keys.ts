@@ -6,7 +6,7 @@ import { SLOT_COUNT } from '@torc/base/position';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { NOT_AN_INTEGER } from '../../args.ts';
 import type { Call } from '../../call.ts';
-import { defineAsyncCommandHandlers, forEachAclReadableKey } from '../../keys/walk.ts';
+import { collectAclReadableKeys, defineAsyncCommandHandlers } from '../../keys/walk.ts';
 import { renderError, type ReplyRenderer } from '../../render.ts';
 import { RING_POSITIONS_PER_SLOT } from '../../routing/slot-map.ts';
 import type { Subcommand } from '../../table/row.ts';
@@ -48,15 +48,20 @@ async function keysOfSlot(
   if (slot < 0 || slot >= SLOT_COUNT || maxKeys < 0) return renderError(outOfRange);
   const from = clampToSafeInteger(slot) * RING_POSITIONS_PER_SLOT;
   const wanted = Math.min(MAX_KEYS, clampToSafeInteger(maxKeys));
-  const found: Uint8Array[] = [];
+  let found: Uint8Array[] = [];
   let foundBytes = 0;
-  const failed = await forEachAclReadableKey(
+  const failed = await collectAclReadableKeys(
     call,
     { from, to: from + RING_POSITIONS_PER_SLOT - 1, ignoresKeyScope: true },
-    (bytes, start, end) => {
-      if (wanted > 0) found.push(bytes.slice(start, end));
-      foundBytes += end - start;
-      return found.length >= wanted || foundBytes >= MAX_BYTES;
+    {
+      add(bytes, start, end) {
+        if (wanted > 0) found.push(bytes.slice(start, end));
+        foundBytes += end - start;
+        return found.length >= wanted || foundBytes >= MAX_BYTES;
+      },
+      reset() {
+        [found, foundBytes] = [[], 0];
+      },
     },
   );
   return failed ?? ((reply) => reply.value(replyOf(found)));
