@@ -29,7 +29,7 @@ export async function growAndShrink(
   };
   const growTo = async (count: number): Promise<void> => {
     const names = Array.from({ length: count - ring.nodes.length }, (_, at) => `n${ring.nodes.length + at + 1}`);
-    await Promise.all(names.map((name) => ring.join(name)));
+    await Promise.all(names.map((name) => ring.join(name, '--may-shard', '0')));
     await ring.run('torc moves --wait');
   };
   const shrinkTo = async (count: number): Promise<void> => {

@@ -48,7 +48,7 @@ async function changes(ring: TorcRing, load: ReadVerifyingWorkload, count: numbe
 }
 
 async function curve(ring: TorcRing, load: ReadVerifyingWorkload, svg: string | undefined): Promise<void> {
-  say('the default layout, in which database 0 is sharded from the fourth member on');
+  say('database 0 is sharded from the fourth member on');
   const phases: Phase[] = [];
   await growAndShrink(ring, load, (phase) => phases.push(phase));
   await load.stop();

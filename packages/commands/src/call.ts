@@ -21,7 +21,6 @@ import type { Command } from './command.ts';
 import type { ScanCursors } from './keys/scan-cursors.ts';
 import type { RingAccess } from './ring-access.ts';
 import type { ForwardedScriptContext } from './routing/script-context.ts';
-import type { UseMeter } from './routing/use-meter.ts';
 import type { ScriptingState } from './scripting/scripts.ts';
 import { Session } from './session.ts';
 import type { Int64 } from './values/int64.ts';
@@ -78,8 +77,6 @@ class CallOrigin {
   crossSlot: AcquiredRecords | undefined;
   /** Present with `crossSlot`. Counts a script's call, and returns false if an abandoned run has reported it. */
   scriptCalls: { isNew(): boolean; savepoint(): () => void } | undefined;
-  /** Present in a measured transaction or script, which would cross slots if its database were sharded. */
-  useMeter: UseMeter | undefined;
   /** Whether a blocking command runs again after its client has waited. */
   isWoken = false;
   /**
@@ -149,8 +146,6 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
   readonly slicing: SlicingMode = { mayRunLong: true, deferSteps: undefined, restartInWorker: undefined };
   /** Present if this call runs the queued commands of a transaction. */
   transaction: TransactionMode | undefined;
-  /** Present while a measured command reads whole values. Each value that it opens is added. */
-  inputSize: UseMeter | undefined;
   /** The context in which a script's commands run. It is kept for the next script. */
   scriptCall: Call | undefined;
   /**
@@ -184,7 +179,6 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
     this.replyBegin = this.reply.end;
     this.waitBatch = 0;
     this.wroteHint = false;
-    this.inputSize = undefined;
   }
 
   /** Drops the references to the last large value. A waiting or idle connection would otherwise keep it in memory. */

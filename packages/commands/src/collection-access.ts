@@ -54,7 +54,6 @@ export function openCollectionOfAnyType(call: Call, arg: number, db: number = ca
     view,
   );
   holdReplyUntilReadValueCommits(call);
-  if (collection !== undefined) call.inputSize?.addCollection(collection);
   return collection;
 }
 

@@ -9,7 +9,7 @@ import type { ValueVersionToWrite, KeyReadResultView } from '@torc/node/store/vi
 import type { Call } from './call.ts';
 import { CommandAborted, WRONG_TYPE } from './errors.ts';
 import { notifyKeyspaceEvent, notifyIfNewKey, isNewKeyEventEnabled } from './pubsub/notify.ts';
-import { loadWholeString, stringLengthOf } from './values/paged-string-reads.ts';
+import { loadWholeString } from './values/paged-string-reads.ts';
 
 export { CONDITIONAL_WRITE_SKIP, CONDITIONAL_WRITE_APPLY };
 
@@ -36,7 +36,6 @@ export function readKey(call: Call, arg: number, db: number = call.db): boolean 
   const { args, view } = call;
   const found = call.keyspace.read(db, args.bytes, args.starts[arg] as number, args.ends[arg] as number, view);
   holdReplyUntilReadValueCommits(call);
-  if (call.inputSize !== undefined && found) call.inputSize.addInput(stringLengthOf(view));
   return found;
 }
 

@@ -40,7 +40,7 @@ export function runNestedCommand(call: Call, command: Command): void {
 export function runCommandOrThrow(call: Call, command: Command): void {
   if ((command.writes || command.needsRoom) && call.node.evictor.isActive) admitWithinBudget(call, command);
   if (command.writes) call.keyspace.prepare();
-  call.inputSize = command.isSimple ? undefined : recordIfKeysSpanSlots(call, command);
+  if (!command.isSimple) recordIfKeysSpanSlots(call, command);
   if (command.opensCollections === true) runOnCollections(call, command);
   else if (command.isSimple || command.runsQueue === true || !mayHaveSeveralKeys(command, call.args)) command.run(call);
   else runOnSeveralKeys(call, command);

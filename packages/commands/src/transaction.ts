@@ -5,7 +5,6 @@
 import { latin1Text } from '@torc/base/bytes';
 import type { EngineKey } from '@torc/storage/key';
 import { copyArgs, type CommandArgs } from './args.ts';
-import type { UseMeter } from './routing/use-meter.ts';
 
 /**
  * Per-connection limits on the commands queued by MULTI and on the watched keys. Published in
@@ -53,8 +52,6 @@ export class Transaction<Command> {
   db: number | undefined;
   /** How many queued commands the statistics have counted, so that a restart does not count them again. */
   countedCommands = 0;
-  /** See `useMeter` in the origin of a `Call`. */
-  useMeter: UseMeter | undefined;
   readonly queue: QueuedCommand<Command>[] = [];
   readonly #watched: WatchedKey[] = [];
   readonly #names = new Set<string>();

@@ -1,7 +1,6 @@
 /** Composes a member: the parts that serve the ring, and above them those that change and observe it. */
 import { isShardingRequested } from '@torc/cluster/layout/change-state';
-import { isShardingLayoutChangeManualOnly } from '@torc/cluster/layout/shard-on-growth';
-import { obstacleToSharding } from '@torc/node/usage/multi-slot-usage-record';
+import { isShardingRequestedByGrowth } from '@torc/cluster/layout/growth-label';
 import { type OpenedMember, ringEntryOf } from '@torc/ring/member-startup';
 import { composeRing } from '@torc/ring/compose';
 import type { RingEntry } from '@torc/node/ring-entry';
@@ -91,10 +90,9 @@ function layoutPartsOf(
   const { clock, probe } = parts.ports;
   const isPending = (db: number): boolean => isShardingRequested(ring.topology, db);
   const relocation = new CollectionPageRelocator({ node, parts, leaders, isPending });
-  // An operator's request pins the layout, so an unpinned one was requested automatically, perhaps long ago.
   const shardingObstacle = (db: number): string | undefined =>
-    !isShardingLayoutChangeManualOnly(ring.topology, db) && obstacleToSharding(node.uses.of(db)) !== undefined
-      ? `has recorded uses that sharding may break or slow down: run torc db cancel ${db}, or torc db shard ${db} --force`
+    isShardingRequestedByGrowth(ring.topology, db)
+      ? `needs a confirmation, because an earlier release made this request by itself: run torc db shard ${db}, or torc db cancel ${db}`
       : relocation.advance(db);
   const participant = new ShardingLayoutSwitchParticipant({
     clock,

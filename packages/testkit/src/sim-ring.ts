@@ -42,7 +42,7 @@ export type PlainReply = string | number | null | PlainReply[];
 export type Pipeline = (...commands: readonly string[]) => Promise<PlainReply[]>;
 
 export interface SimRingOptions
-  extends Partial<Omit<ClusterShape, 'classes' | 'buckets' | 'shardsOnGrowth'>>,
+  extends Partial<Omit<ClusterShape, 'classes' | 'buckets' | 'hasGrowthLabel'>>,
     Partial<Omit<ClusterShape['classes'][number], 'name'>>,
     Partial<Pick<SimCoverageAndFaultProbeOptions, 'always' | 'cruelty' | 'planted'>>,
     Pick<ClusterWorldOptions, 'engineScale' | 'hintPolicy' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'>,

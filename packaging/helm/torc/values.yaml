@@ -19,6 +19,9 @@ replicaCount: 3
 replicationFactor: 3
 # With "any", a new pod joins the ring by itself. With "added", it waits for `torc add`.
 admit: any
+# The databases that may be sharded when the ring gets more nodes than replicas, or by the autoscaler, such as [0].
+# Further nodes add no space or throughput for an unsharded database: docs/using/databases.md.
+mayShard: []
 
 # Each node's budget for memtables, indexes and caches. The data may be far larger. With null, Torc chooses it.
 memory: 1gb

@@ -22,7 +22,7 @@ test('a saturated ring grows from three nodes to five, and ends with its data sp
   const policy = join(place.folder, 'policy.toml');
   const grow = '[grow]\ndisk = "off"\nfor = "3s"\npause = "5s"';
   const provider = `[provider]\nkind = "process"\ndirectory = "."\nfirst-port = ${firstPort}`;
-  writeFileSync(policy, `max-nodes = 5\nevery = "1s"\n${grow}\n${provider}\n`);
+  writeFileSync(policy, `max-nodes = 5\nevery = "1s"\nmay-shard = "0"\n${grow}\n${provider}\n`);
   await using ring = await TorcRing.start({ flags: ['--autoscale', policy] });
   const load = new ReadVerifyingWorkload({
     ports: () => ring.servingPorts,

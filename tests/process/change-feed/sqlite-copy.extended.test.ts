@@ -64,7 +64,7 @@ test('the copy equals the database', { timeout: 600_000 }, async (t) => {
   await untilCopied();
   for (let kills = 0; kills < 2; kills += 1) await disturb(await until('a leader is known', 60_000, leader));
   const added = await ring.standby('n4');
-  await ring.run(`torc add 127.0.0.1:${added.port} --yes`);
+  await ring.run(`torc add 127.0.0.1:${added.port} --sharded 0 --yes`);
   assert.match((await ring.run('torc db')).text, /\n +0 +default +sharded/);
   for (const victim of ['n2', 'n3']) await disturb(victim);
   writing.abort();

@@ -284,6 +284,22 @@ describe('the Helm chart', { skip: helmMissing }, () => {
     ]);
   });
 
+  test('lets new pods and the autoscaler shard only the databases in mayShard', async () => {
+    for (const [mayShard, list] of [
+      [[], 'none'],
+      [[0], '0'],
+      [[0, 2], '0,2'],
+    ] as const) {
+      const values = { mayShard, autoscaling: { enabled: true } };
+      const resources = await render(values);
+      const policy = find(resources, 'ConfigMap', 'torc-autoscale').data?.['policy.toml'] ?? '';
+      assert.match(policy, new RegExp(`^may-shard = "${list}"$`, 'm'));
+      assert.equal(/TORC_MAY_SHARD","value":"(.*?)"/.exec(JSON.stringify(resources))?.[1] ?? 'none', list);
+      const notes = await helmOffline(['install', 'torc', CHART, '--dry-run=client'], { ...IMAGE, ...values });
+      assert.equal(notes.includes('torc db shard 0'), list === 'none');
+    }
+  });
+
   test("sets trafficDistribution on request, and only for the clients' Service", async () => {
     assert.doesNotMatch(JSON.stringify(await render()), /trafficDistribution/);
     const resources = await render({ service: { trafficDistribution: 'PreferSameZone' } });

@@ -75,7 +75,7 @@ test('a standalone node grows in its zone, and with its own --replicas unless to
   const { text: plan } = await ring.run(`${add} --dry-run`);
   assert.match(plan, /only one replica.*n2 has --replicas 2, but the ring keeps 1/s);
   assert.match((await ring.run(`${add} --replicas east=3 --yes`, 1)).err, /names east, but .* only in dc1/);
-  assert.match((await ring.run(`${add} --replicas dc1=1,west=2 --dry-run`)).text, /this\s+addition\s+shards\s+it/);
+  assert.match((await ring.run(`${add} --replicas dc1=1,west=2 --dry-run`)).text, /database 0 stays unsharded/);
   await ring.run(`${add} --replicas 5 --yes --no-wait`);
   assert.deepEqual(await replicaCountsOf(first), [5, 5]);
   assert.equal((await fetchTorcProcessStatus(first)).ring?.members[0]?.rack, 'a');

@@ -31,10 +31,10 @@ test('a ring grows, shards database 0, changes its replication factor and shrink
   await using scenario = new ReplicasScenario(ring, CLIENTS);
   await scenario.serves();
 
-  const output = await addFourthNode(ring);
+  const output = await addFourthNode(ring, '--sharded 0');
   const n4 = ring.node('n4');
-  assert.match(output, /database 0 is sharded first/);
-  assert.match(output, /would not be atomic .*MSET/i);
+  assert.match(output, /this change shards database 0/);
+  assert.match(output, /would be slower .*MSET/i);
   assert.equal(await unshardedOf(ring), '1-15');
   assert.equal(await ask(n4, `EXISTS ${KEYS.join(' ')}`), `${KEYS.length}`);
   assert.ok((await fetchTorcProcessStatus(n4)).engine.keys > 0, 'n4 stores no keys');

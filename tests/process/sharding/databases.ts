@@ -24,9 +24,9 @@ export async function unshardedOf(ring: TorcRing): Promise<string> {
 }
 
 /** Adds n4 with `torc add`, and returns the command's output. */
-export async function addFourthNode(ring: TorcRing): Promise<string> {
+export async function addFourthNode(ring: TorcRing, flags: string): Promise<string> {
   const n4 = await ring.standby('n4');
-  const { text, err } = await ring.run(`torc add 127.0.0.1:${n4.port} --yes`);
+  const { text, err } = await ring.run(`torc add 127.0.0.1:${n4.port} ${flags} --yes`);
   await n4.ready();
   return text + err;
 }

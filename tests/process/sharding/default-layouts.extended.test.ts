@@ -1,13 +1,14 @@
 /** The default layouts in real processes: new rings, growth, and members of rings that had another default. */
 import assert from 'node:assert/strict';
+import { platform } from 'node:process';
 import { test } from 'node:test';
-import type { DatabaseStatus } from '@torc/server/status';
+import type { ChangePlanWithDuration, DatabaseStatus } from '@torc/server/status';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing, waitUntilJoined, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
-import { addFourthNode, unshardedOf } from './databases.ts';
+import { addFourthNode, databasesOf, unshardedOf } from './databases.ts';
 
 const LIMIT = { timeout: 300_000 };
 const FLAGS = ['--partitions', '16'];
@@ -83,32 +84,58 @@ test('a founder that lost its disk rejoins its ring, although its --peers lists 
   assert.equal(await ask(n1, 'INCR', 'visits'), '3');
 });
 
-test('after torc db unshard 0, adding a fourth node does not shard database 0 automatically', LIMIT, async () => {
+test('torc add tells a script which databases stay unsharded, and the command that spreads them', LIMIT, async () => {
   await using ring = await TorcRing.start({ flags: FLAGS });
-  await ring.run('torc db unshard 0');
-  assert.match(await addFourthNode(ring), /its layout is pinned/);
+  const { plan } = JSON.parse(await addFourthNode(ring, '--json')) as { plan: ChangePlanWithDuration };
+  assert.deepEqual([plan.shards, plan.staysUnsharded], [[], { databases: [0], command: 'torc db shard 0' }]);
   assert.equal(await unshardedOf(ring), '0-15');
+  await ring.run(`${plan.staysUnsharded?.command}`);
+  assert.equal(await unshardedOf(ring), '1-15');
 });
 
-test(
-  'as a standalone node grows into a ring, database 0 is sharded only when the fourth node joins',
-  LIMIT,
-  async () => {
-    await using ring = new TorcRing();
-    await ask(await ring.startStandalone(), 'SET', 'greeting', 'hello');
-    for (const name of ['n2', 'n3']) await ring.join(name);
-    assert.equal(await unshardedOf(ring), '0-15');
-    await ring.waitForKeyCount(1);
-    const n4 = await ring.join('n4');
-    await waitUntilDatabase0IsSharded(ring);
-    assert.equal(await ask(n4, 'GET', 'greeting'), 'hello');
-  },
-);
+test('on a terminal, torc add asks about each database in use', { ...LIMIT, skip: platform !== 'linux' }, async () => {
+  await using ring = await TorcRing.start({ flags: FLAGS });
+  await ring.run('torc put greeting hello --db 3');
+  const add = `torc add 127.0.0.1:${(await ring.standby('n4')).port}`;
+  // Each answer waits for its question, because a prompt discards the input that precedes it.
+  const answering = (...answers: string[]): string => {
+    const steps = answers.map(
+      (answer, at) => `until [ "$(grep -cF '[y/N]' screen)" -gt ${at} ]; do sleep 0.1; done; echo ${answer}`,
+    );
+    return `: > screen; (${steps.join('; ')}) | script -qefc '${add}' screen`;
+  };
+  assert.match((await ring.run(answering('y', 'y', 'n'), 1)).text, /shards database 0, 3[^]*Nothing was changed/);
+  assert.equal(await unshardedOf(ring), '0-15');
+  const { text } = await ring.run(answering('y', 'n', 'y'));
+  assert.match(text, /Shard database 0[^]*Shard database 3[^]*shards database 0:[^]*Proceed\?[^]*is done/);
+  assert.equal(await unshardedOf(ring), '1-15');
+});
 
-test('database 0 is sharded when three nodes join a ring of one at the same time', LIMIT, async () => {
+test('a standalone node that grows by joins is sharded only by a node with --may-shard', LIMIT, async () => {
+  await using ring = new TorcRing();
+  await ask(await ring.startStandalone(), 'SET', 'greeting', 'hello');
+  for (const name of ['n2', 'n3']) await ring.join(name, '--may-shard', '0');
+  await ring.join('n4');
+  await ring.run('torc moves --wait');
+  assert.equal(await unshardedOf(ring), '0-15');
+  const n5 = await ring.join('n5', '--may-shard', '0');
+  await waitUntilDatabase0IsSharded(ring);
+  assert.equal(await ask(n5, 'GET', 'greeting'), 'hello');
+});
+
+test('--may-shard applies when three nodes join a ring of one at the same time', LIMIT, async () => {
   await using ring = await TorcRing.start({ nodes: 1, flags: FLAGS });
   await ask(ring.node('n1'), 'SET', 'greeting', 'hello');
-  await Promise.all(['n2', 'n3', 'n4'].map((name) => ring.join(name)));
+  await Promise.all(['n2', 'n3', 'n4'].map((name) => ring.join(name, '--may-shard', '0')));
   await waitUntilDatabase0IsSharded(ring);
   assert.equal(await ask(ring.node('n4'), 'GET', 'greeting'), 'hello');
+});
+
+test('torc add shards the databases of a standalone node as part of the addition', LIMIT, async () => {
+  await using ring = new TorcRing();
+  await ask(await ring.startStandalone(), 'SET', 'greeting', 'hello');
+  const standbys = [await ring.standby('n2'), await ring.standby('n3')];
+  await ring.run(`torc add ${standbys.map(({ port }) => `127.0.0.1:${port}`).join(' ')} --unsharded 1,2 --yes`);
+  assert.equal(await unshardedOf(ring), '1-2');
+  assert.equal((await databasesOf(ring))[0]?.keys, 1);
 });

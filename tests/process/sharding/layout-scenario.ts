@@ -117,7 +117,7 @@ class Scenario {
     for (const name of ['n4', 'n5']) {
       const node = await ring.standby(name);
       ring.forget(node);
-      await ring.run(`torc add 127.0.0.1:${node.port} --yes --no-wait`);
+      await ring.run(`torc add 127.0.0.1:${node.port} --sharded 0 --yes --no-wait`);
       await node.ready();
       ring.nodes = [...ring.nodes, node];
     }

@@ -12,7 +12,6 @@ const BALANCE = 100;
 const SESSION_COUNT = 200;
 const KEY_COUNT = ACCOUNTS.length + SESSION_COUNT;
 
-/** With this pause, three clients stay below the rate that keeps a database unsharded. */
 const PAUSE_MS = 500;
 
 async function transfer(client: RawRespClient, round: number, offset: number): Promise<void> {
@@ -52,8 +51,8 @@ test('a ring grows from three nodes to five during renames and transfers, with n
   });
   const grow = async (): Promise<void> => {
     const n4 = await ring.standby('n4');
-    const { text, err } = await ring.run(`torc add 127.0.0.1:${n4.port} --yes`);
-    assert.match(text + err, /database 0 is sharded first[^]*would be slower/);
+    const { text, err } = await ring.run(`torc add 127.0.0.1:${n4.port} --sharded 0 --yes`);
+    assert.match(text + err, /this change shards database 0[^]*would be slower/);
     await ring.join('n5');
     await ring.run('torc moves --wait');
   };

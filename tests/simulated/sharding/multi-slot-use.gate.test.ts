@@ -3,7 +3,6 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { COUNT_SAVE_INTERVAL_MS } from '@torc/node/usage/multi-slot-usage-record';
 import { MAX_GROUPS } from '@torc/node/usage/usage-document';
-import { MAX_PEAKS } from '@torc/node/usage/usage-peaks';
 import { MAX_GROUPS_PER_COMMAND } from '@torc/node/usage/usage-tally';
 import { STATE_BOOT_COUNT } from '@torc/storage/state-variable-ids';
 import { PlainClient } from '../../support/simulated-server/plain-client.ts';
@@ -44,15 +43,11 @@ test('uses are counted by command and key prefix, across restarts, with one save
   await first.scheduler.runFor(COUNT_SAVE_INTERVAL_MS + 1000);
   const world = await restarted(first);
   await run(world, 'RENAME job:x new:x');
-  assert.deepEqual(listed(world), [
-    'slower 501 RENAME job:* new:*',
-    'slower 1 SINTER a* all',
-    'loses-atomicity 1 MGET u*',
-  ]);
+  assert.deepEqual(listed(world), ['slower 501 RENAME job:* new:*', 'slower 1 MGET u*', 'slower 1 SINTER a* all']);
 
   await run(world, 'RENAME job:x new:x', 'TORC.DB CLEARUSES 0', 'MGET u1 u2');
   await world.scheduler.runFor(COUNT_SAVE_INTERVAL_MS);
-  assert.deepEqual(listed(world), ['loses-atomicity 1 MGET u*']);
+  assert.deepEqual(listed(world), ['slower 1 MGET u*']);
 });
 
 test('random prefixes and scripts are counted in a bounded list, and do not displace earlier groups', async () => {
@@ -110,11 +105,12 @@ for (const [how, always] of [
 for (const [command, verdict] of [
   ['MSET u:{a}:1 x u:{a}:2 y', 'safe'],
   ['MGET x{a} y{a} a', 'safe'],
-  ['MGET {a}1 {a}2 {b}3', 'loses-atomicity'],
-  ['MGET {a}1 {a', 'loses-atomicity'],
-  ['MGET {}1 {}2', 'loses-atomicity'],
-  ['MSET {a}1 {a}x {b}2 {a}y', 'loses-atomicity'],
+  ['MGET {a}1 {a}2 {b}3', 'slower'],
+  ['MGET {a}1 {a', 'slower'],
+  ['MGET {}1 {}2', 'slower'],
+  ['MSET {a}1 {a}x {b}2 {a}y', 'slower'],
   ['RENAME {a}1 {ab}2', 'slower'],
+  ['BLPOP a b 0.01', 'loses-atomicity'],
 ] as const) {
   test(`after ${command}, the predicted effect of sharding the database is "${verdict}"`, async () => {
     const world = await RespWorld.open({ hasLedger: false });
@@ -122,68 +118,3 @@ for (const [command, verdict] of [
     assert.equal(world.node.uses.of(0).verdict, verdict);
   });
 }
-
-test('the busiest minute is kept across restarts until it is cleared, and an excess is saved at once', async () => {
-  const first = await RespWorld.open({ hasLedger: false });
-  const nextMinute = (): Promise<unknown> => first.scheduler.runFor(61_000 - (first.clock.wallMs() % 60_000));
-  const renames = (count: number): string[] => Array<string>(count).fill('RENAME a b');
-  const peakOf = ({ node }: RespWorld): unknown[] => [
-    node.uses.of(0).slower?.perMinute,
-    node.uses.of(0).slower?.exceeded,
-  ];
-  for (const count of [MAX_PEAKS.perMinute, 10, MAX_PEAKS.perMinute]) {
-    await nextMinute();
-    await run(first, ...renames(count));
-    await first.scheduler.runFor(COUNT_SAVE_INTERVAL_MS + 1000);
-    assert.deepEqual(peakOf(first), [MAX_PEAKS.perMinute, []]);
-  }
-  await run(first, ...renames(1));
-  const world = await restarted(first);
-  assert.deepEqual(peakOf(world), [MAX_PEAKS.perMinute + 1, ['perMinute']]);
-  await run(world, 'TORC.DB CLEARUSES 0', ...renames(1));
-  assert.deepEqual(peakOf(world), [1, []]);
-});
-
-test('a key counts once for each use that would lock it, also before a script leaves its slot', async () => {
-  const world = await RespWorld.open({ hasLedger: false });
-  for (const [perMinute, prefix, ...commands] of [
-    [3, 'hot', 'MULTI', 'INCR own:#', 'INCR hot', 'INCR hot', 'EXEC'],
-    [3, 'hot', "EVAL redis.call('INCR','hot');redis.call('INCR','own:#') 0"],
-    [3, 'hot', 'MULTI', 'INCR own:#', "EVAL redis.call('INCR','hot') 1 hot", 'EXEC'],
-    [3, 'hot', "EVAL redis.call('GET','hot');redis.call('INCR','own:#') 1 hot"],
-    [1, 'own:*', 'COPY own:# copy:#', 'INCR hot', "EVAL redis.call('INCR','hot') 1 hot"],
-  ] as const) {
-    const uses = ['1', '2', '3'].flatMap((n) => commands.map((command) => command.replaceAll('#', n)));
-    await run(world, 'TORC.DB CLEARUSES 0', ...uses);
-    await world.scheduler.settle(world.node.uses.save());
-    assert.deepEqual(world.node.uses.of(0).slower?.busiestKey, { perMinute, prefix }, commands.join('; '));
-  }
-});
-
-test('a use is too large by its keys, its writes, or the values that it reads whole', async () => {
-  const world = await RespWorld.open({ hasLedger: false });
-  const script = (code: string): string => `EVAL ${code} 2 a b`;
-  const count = MAX_PEAKS.keys + 1;
-  await run(
-    world,
-    ...Array.from({ length: 2000 }, (_, n) => `SADD big ${'x'.repeat(2000)}${n}`),
-    `SET text ${'x'.repeat(MAX_PEAKS.bytes)}`,
-    'APPEND text x',
-    'SADD small 1 2 3',
-  );
-  for (const [exceeded, ...commands] of [
-    [[], 'COPY small copy', 'SUNIONSTORE out small copy', 'SMOVE big small absent', 'GET text'],
-    [[], script("return(redis.call('SCARD','big'))"), 'MULTI', 'SCARD big', 'INCR n', 'EXEC'],
-    [[], 'SINTERSTORE {big}out big big', 'RENAME a b'],
-    [['bytes'], 'RENAME big bigger', 'RENAME bigger big'],
-    [['bytes'], 'COPY text copy REPLACE'],
-    [['bytes'], 'SINTERSTORE out big small'],
-    [['bytes'], 'MULTI', 'INCR n', 'SINTERSTORE {big}out big big', 'EXEC'],
-    [['bytes'], script("return(#redis.call('SMEMBERS','big'))")],
-    [['bytes'], script(`redis.call('SET','a',string.rep('x',${MAX_PEAKS.bytes + 1}))`)],
-    [['keys'], `SINTER ${Array.from({ length: count }, (_, n) => `k${n}`).join(' ')}`],
-  ] as const) {
-    await run(world, 'TORC.DB CLEARUSES 0', ...commands);
-    assert.deepEqual(world.node.uses.of(0).slower?.exceeded, exceeded, commands.join('; ').slice(0, 100));
-  }
-});

@@ -1,6 +1,8 @@
 /** The record of the uses that sharding would affect, on a ring. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { asciiBytes } from '@torc/base/bytes';
+import { withChecksum } from '@torc/node/documents/small-file';
 import { assessShardingSafety } from '@torc/control/layout/sharding-safety';
 import type { DatabaseMultiSlotUsage } from '@torc/node/usage/multi-slot-usage-record';
 import { MembershipApi } from '@torc/control/moves/membership-api';
@@ -20,12 +22,12 @@ const CASES: readonly (readonly [DatabaseMultiSlotUsage['verdict'], ...CommandAr
   ['safe', 'WATCH a b', 'UNWATCH', 'MULTI', 'RENAME a b', 'DISCARD'],
   ['safe', ['EVAL', setting('{a}undeclared'), '1', 'a'], ['EVAL', setting('{b}1', '{b}2'), '0']],
   ['safe', 'SORT {a}list BY {a}weight*'],
-  ['loses-atomicity', 'MSET a 1 b 2'],
-  ['loses-atomicity', 'MGET a b'],
-  ['loses-atomicity', 'DEL a b'],
-  ['loses-atomicity', 'LCS a b'],
+  ['slower', 'MSET a 1 b 2'],
+  ['slower', 'MGET a b'],
+  ['slower', 'DEL a b'],
+  ['slower', 'LCS a b'],
   ['loses-atomicity', 'BLPOP l1 l2 0.01'],
-  ['loses-atomicity', 'MULTI', 'SET a 1', 'GET b', 'EXEC'],
+  ['slower', 'MULTI', 'SET a 1', 'GET b', 'EXEC'],
   ['loses-atomicity', 'MULTI', 'SET a 1', 'DBSIZE', 'EXEC'],
   ['fails', 'MULTI', 'KEYS *', 'EXEC'],
   ['fails', 'MULTI', 'FLUSHDB', 'EXEC'],
@@ -79,7 +81,10 @@ test('an unsharded database records exactly those commands that would fail if it
 });
 
 for (const [name, options, verdict, ...commands] of [
-  ['--multi-over-slots atomic', { multiOverSlots: 'atomic' }, 'slower', 'MULTI', 'SET a 1', 'GET b', 'EXEC'],
+  ['--multi-over-slots each', { multiOverSlots: 'each' }, 'loses-atomicity', 'MULTI', 'SET a 1', 'GET b', 'EXEC'],
+  ['--multi-over-slots each', { multiOverSlots: 'each' }, 'loses-atomicity', 'MGET a b'],
+  ['--write-level sloppy', { levels: { write: 'sloppy' } }, 'loses-atomicity', 'MSET a 1 b 2'],
+  ['--read-level one', { levels: { read: 'one' } }, 'loses-atomicity', 'MGET a b'],
   ['--multi-over-slots refuse', { multiOverSlots: 'refuse' }, 'fails', 'MULTI', 'SET a 1', 'GET b', 'EXEC'],
 ] as const) {
   test(`with ${name}, the verdict of ${commands.join('; ')} is ${verdict}`, async () => {
@@ -99,8 +104,8 @@ test('the record of cross-slot commands survives crashes, and stays cleared when
   await world.start();
   await world.pass(3000);
   await agreeOn(world, 'slower');
-  const { isSafe, warnings } = await world.settle(assessShardingSafety(n3.running.node, UNSHARDED));
-  assert.equal(isSafe, true);
+  const { safe, warnings } = await world.settle(assessShardingSafety(n3.running.node, [UNSHARDED]));
+  assert.deepEqual(safe, [UNSHARDED]);
   assert.match(warnings.join(), /^database 1 has run commands that would be slower .* RENAME with keys 'a' and 'b'$/);
 
   n3.crash('process');
@@ -113,10 +118,22 @@ test('the pre-sharding safety check passes after a cross-slot MGET, but fails wi
   const { world } = await SimRing.start(BOTH_LAYOUTS);
   const [n1, ...others] = world.members as [SimMember, SimMember, SimMember];
   await runPipeline(world, n1, UNSHARDED, 'MGET a b');
-  const safety = await world.settle(assessShardingSafety(n1.running.node, UNSHARDED));
-  assert.deepEqual([safety.isSafe, safety.warnings.length], [true, 1]);
+  const safety = await world.settle(assessShardingSafety(n1.running.node, [UNSHARDED]));
+  assert.deepEqual([safety.safe, safety.warnings.length], [[UNSHARDED], 1]);
   for (const member of others) member.crash('process');
-  assert.equal((await world.settle(assessShardingSafety(n1.running.node, UNSHARDED))).isSafe, false);
+  assert.deepEqual((await world.settle(assessShardingSafety(n1.running.node, [UNSHARDED]))).safe, []);
+});
+
+test('a member of release 0.6 is told that its record is current, although that has daily peaks too', async () => {
+  const ring = await SimRing.start(BOTH_LAYOUTS);
+  const entry = `${UNSHARDED} slower 1735689600250 RENAME with keys 'a' and 'b'\n`;
+  const document = asciiBytes(withChecksum(`torc uses 3\n${UNSHARDED} day-keys 1735689600000 2\n${entry}`));
+  const deadlineMs = ring.sim('n1').clock.monotonicMs() + 1000;
+  const asked = ring.node('n1').peers.ask(ring.sim('n2').actor, { kind: 'merge-uses', document }, deadlineMs);
+  const reply = await ring.world.settle(asked);
+  assert.ok(typeof reply === 'object' && reply.kind === 'uses-merged');
+  assert.equal(reply.document, undefined);
+  await agreeOn(ring.world, 'slower');
 });
 
 test('a transaction that selects an unsharded database is recorded there, through any member', async () => {
@@ -141,7 +158,7 @@ test('TORC.DB shows keys and their prefixes only to users who may read all keys'
   }
 });
 
-test('after RESTORE, growth leaves database 0 unsharded, and its plan moves whole copies or nothing', async () => {
+test('after RESTORE, a permission does not shard database 0, and the plan moves whole copies or nothing', async () => {
   const { world } = await SimRing.start({ partitionBits: 3 });
   const [n1] = world.members as [SimMember];
   const [, payload = ''] = await runPipeline(world, n1, 0, `SET a ${'v'.repeat(20_000)}`, 'DUMP a');
@@ -150,7 +167,7 @@ test('after RESTORE, growth leaves database 0 unsharded, and its plan moves whol
   const { rack = '', dc = '', weight = 1 } = world.topology.members[0] ?? {};
   const node = { id: 'n4', host: 'n4', address: 'n4', rack, dc, weight };
   const growth = new MembershipApi(n1.running, n1.clock);
-  const plan = await world.settle(growth.plan({ kind: 'add', node }));
+  const plan = await world.settle(growth.plan({ kind: 'add', node }, { mayShard: [0] }));
   assert.ok('members' in plan, JSON.stringify(plan));
   assert.deepEqual(plan.shards, []);
   assert.match(plan.warnings.join(), /database 0 stays unsharded.*restored or imported/);
@@ -161,7 +178,10 @@ test('after RESTORE, growth leaves database 0 unsharded, and its plan moves whol
   );
 
   await runPipeline(world, n1, 5, 'SET a 1');
-  assert.match(JSON.stringify(await world.settle(growth.plan({ kind: 'add', node }))), /"database 5 stays unsharded/);
+  assert.match(
+    JSON.stringify(await world.settle(growth.plan({ kind: 'add', node }))),
+    /"database 0, 5 stays unsharded/,
+  );
 });
 
 test('TORC.STATUS names the latest command that got CROSSSLOT', async () => {

@@ -100,7 +100,7 @@ export class ScenarioRunner {
     if (!this.#runs(deployment, 'add')) return deployment.end('stop');
     const address = await deployment.startStandby();
     await deployment.measure(Math.max(warmSeconds - (restarts ? restartSeconds : 0), 1));
-    const add = (): Promise<void> => deployment.runTorcCommand(['add', address, '--yes']);
+    const add = (): Promise<void> => deployment.runTorcCommand(['add', address, '--sharded', '0', '--yes']);
     this.#record(deployment, 'add', await deployment.measure(eventSeconds, add));
     await deployment.end('kill');
     await copyFolder(savedFolderOf(deployment), deployment.folder);

@@ -14,7 +14,7 @@ export const SCENARIO_DESCRIPTIONS: Readonly<Record<Scenario, string>> = {
   compaction: 'Torc only: while all nodes merge all their tables, as for torc compact',
   backup: 'Torc only: during a full torc backup create',
   restart: 'Torc only: from the moment when all nodes are ready after a restart',
-  add: "Torc's rings only: while torc add adds a fourth node, which also shards the default layout",
+  add: "Torc's rings only: while torc add adds a fourth node, and shards database 0",
 };
 
 export interface Round extends Measurement {

@@ -47,7 +47,7 @@ export async function benchOverload(options: OverloadBenchOptions): Promise<void
   if (passed === 0 || passed < runs.length) process.exitCode = 1;
 }
 
-/** On one machine, a new node shares the same cores. It may also cause database 0 to be sharded. */
+/** On one machine, a new node shares the same cores. */
 async function measureGrownCapacity(
   dataRoot: string,
   ringPlan: RingPlan,
@@ -57,7 +57,7 @@ async function measureGrownCapacity(
   await using ring = new ProcessRing(mkdtempSync(join(dataRoot, 'ring-')), torc ?? mainFileOf());
   const target = await ring.start(ringPlan.sharded, add);
   const scenario = new OverloadScenario(target, ringPlan);
-  // The decision to shard depends on the commands that the ring has served.
+  // Warm the ring up, as the measured one is before its addition.
   await scenario.measureCapacity();
   const failure = await target.add(add);
   if (failure !== undefined) throw new Error(`adding a node failed: ${failure}`);

@@ -39,6 +39,7 @@ export const PLANTED_BUGS = [
   'scan-skips-moved-keys',
   'frozen-memtable-called-durable',
   'leader-ignores-database-layout',
+  'growth-shards-database',
   'switch-trusts-majority',
   'switch-without-freeze',
   'switch-keeps-outdated-disk',

@@ -29,7 +29,9 @@ export function scalingDecisionsTable(records: readonly ScalingDecisionRecord[])
   return renderTable(rows);
 }
 
-export function scalingPolicyText({ grow, maxNodes, minNodes, shrink }: Policy): string {
+/** The policy of a member of release 0.6 has no `mayShard`. That release may shard database 0. */
+export function scalingPolicyText(policy: Omit<Policy, 'mayShard'> & Partial<Policy>): string {
+  const { grow, maxNodes, mayShard = [0], minNodes, shrink } = policy;
   const rule = ({ forMs, thresholds }: ScalingRule, side: string, word: string): string => {
     const signals = LOAD_SIGNALS.flatMap((signal) => {
       const value = thresholds[signal];
@@ -38,7 +40,8 @@ export function scalingPolicyText({ grow, maxNodes, minNodes, shrink }: Policy):
     const time = forMs % 60_000 === 0 ? `${forMs / 60_000} min` : `${forMs / 1000} s`;
     return signals.length === 0 ? 'never' : `${side} ${signals.join(word)} for ${time}`;
   };
-  return `${minNodes} to ${maxNodes} nodes. Grows ${rule(grow, 'above', ' or ')}. Shrinks ${rule(shrink, 'below', ' and ')}.\n`;
+  const databases = mayShard.length === 0 ? 'no database' : `database ${mayShard.join(', ')}`;
+  return `${minNodes} to ${maxNodes} nodes. Grows ${rule(grow, 'above', ' or ')}. Shrinks ${rule(shrink, 'below', ' and ')}. May shard ${databases}.\n`;
 }
 
 function timeText(timeMs: number): string {

@@ -34,6 +34,7 @@ function policyFile(firstPort: number): string {
   return `min-nodes = ${DEMO_NODES.min}
 max-nodes = ${DEMO_NODES.max}
 every = "1s"
+may-shard = "0"
 
 [grow]
 commands = 100

@@ -39,7 +39,7 @@ export function addMemberCommand(): Command {
     )
     .option(
       '--sharded <list>',
-      'when a standalone node becomes a ring: the databases to shard at once',
+      'the databases to shard, so that they spread over the new nodes too, such as 0',
       parseDatabasesArgument,
     )
     .option(
@@ -49,11 +49,12 @@ export function addMemberCommand(): Command {
     );
   const examples: CommandHelp['examples'] = [
     ['torc add 127.0.0.1:7382 127.0.0.1:7383 --dry-run', 'show the plan only'],
+    ['torc add 127.0.0.1:7382 --sharded 0 --dry-run', 'show the plan for spreading database 0 too'],
     ['torc add 127.0.0.1:7382 --yes', ''],
   ];
   const notes = [
     'Start the new node first: torc start --standby --node n4 --port 7382 --data data/n4. A node that is started with --join instead of --standby adds itself, without showing a plan.',
-    'The first node beyond the number of replicas, normally the fourth, also shards database 0, unless its layout is pinned, or programs have used it in a way that needs one partition. The plan says which applies.',
+    'An unsharded database does not spread over more nodes than it has replicas, and is sharded only if you say so. Without --sharded or --yes, a terminal asks about each one that is in use. Otherwise the plan names them, in JSON as plan.staysUnsharded. If the addition is refused, or cancelled before the new nodes are up, nothing is sharded.',
   ];
   return changing(command, { examples, notes }, (addresses) => {
     const pins = ['sharded', 'unsharded', 'replicas'].flatMap((option) => {

@@ -42,7 +42,10 @@ export async function runMembershipChange<Plan extends ChangePlanWithDuration>(
   const plan = await sendAdminCommandForJson<Plan>(flags, kind.command, 'PLAN', ...order);
   if ('refused' in plan) return printMembershipChangeRefusal(plan, json);
   say(changePlanText(plan, Date.now()) + kind.moreText(plan));
-  if (dryRun || !(yes || (!json && (await isConfirmed())))) {
+  const shards = dryRun || yes || json ? [] : await askWhichToShard(order, plan);
+  if (shards !== undefined && shards.length > 0)
+    return runMembershipChange([...order, 'SHARDED', shards.join()], flags, kind);
+  if (dryRun || shards === undefined || !(yes || (!json && (await confirm('Proceed?')) === true))) {
     if (json) printJson({ plan, change: null });
     const hint =
       dryRun || (process.stdin.isTTY && !json) ? '' : ' To start the change without confirmation, add --yes.';
@@ -78,13 +81,28 @@ export function printMembershipChangeRefusal(refusal: RefusedTopologyChange, jso
   return 1;
 }
 
-/** Prompts the user. Returns false if standard input is not a terminal. */
-async function isConfirmed(): Promise<boolean> {
-  if (!process.stdin.isTTY) return false;
+/**
+ * Asks about each database that an addition would leave unsharded, unless the order has chosen the layouts. Returns
+ * `undefined` if the user aborts.
+ */
+async function askWhichToShard(order: readonly string[], plan: ChangePlanWithDuration): Promise<number[] | undefined> {
+  if (order[0] !== 'ADD' || order.includes('SHARDED') || order.includes('UNSHARDED')) return [];
+  const chosen: number[] = [];
+  for (const db of plan.staysUnsharded?.databases ?? []) {
+    const answer = await confirm(`Shard database ${db}, so that it spreads over all nodes?`);
+    if (answer === undefined) return undefined;
+    if (answer) chosen.push(db);
+  }
+  return chosen;
+}
+
+/** Asks a question. Returns `undefined` if standard input is not a terminal, or if the user aborts. */
+async function confirm(question: string): Promise<boolean | undefined> {
+  if (!process.stdin.isTTY) return undefined;
   const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  const closed = new Promise<string>((resolve) => void terminal.once('close', () => resolve('')));
+  const closed = new Promise<undefined>((resolve) => void terminal.once('close', () => resolve(undefined)));
   // Ctrl-C and Ctrl-D close the interface, and some Node versions then reject the pending question.
-  const answer = await Promise.race([terminal.question('Proceed? [y/N] ').catch(() => ''), closed]);
+  const answer = await Promise.race([terminal.question(`${question} [y/N] `).catch(() => undefined), closed]);
   terminal.close();
-  return /^y(es)?$/i.test(answer.trim());
+  return answer === undefined ? undefined : /^y(es)?$/i.test(answer.trim());
 }

@@ -73,13 +73,18 @@ export const RING_MEMBER_SETTINGS: readonly Setting[] = [
   ),
   listSetting(
     'unsharded',
-    'databases of a new ring that stay unsharded however it grows, such as 0-15 or none; all others are sharded; with --peers, it must be the same on all nodes',
+    'databases of a new ring that are unsharded, such as 0-15 or none; all others are sharded; with --peers, it must be the same on all nodes',
     (databases) => ({ unsharded: rethrowAsArgumentError(() => parseDatabaseList(databases)) }),
   ),
   listSetting(
     'sharded',
-    'databases of a new ring that are sharded from the start; by default only database 0 is, once the ring has more nodes than replicas; with --peers, it must be the same on all nodes',
+    'databases of a new ring that are sharded from the start; by default only database 0 is, if the ring starts with more nodes than replicas; with --peers, it must be the same on all nodes',
     (databases) => ({ sharded: rethrowAsArgumentError(() => parseDatabaseList(databases)) }),
+  ),
+  listSetting(
+    'may-shard',
+    'databases that are sharded when this node is added to a ring and gives it more nodes than replicas, such as 0; a database whose recorded uses would fail, or are unknown, stays unsharded',
+    (databases) => ({ mayShard: rethrowAsArgumentError(() => parseDatabaseList(databases)) }),
   ),
   {
     ...choiceSetting(

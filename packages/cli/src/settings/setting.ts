@@ -34,7 +34,7 @@ export type StartOptions = Partial<
     | 'seed'
     | 'isSoleFounder'
     | 'role'
-    | 'shardsOnGrowth'
+    | 'hasGrowthLabel'
     | 'foundClusterId'
   >
 > & {
@@ -42,6 +42,7 @@ export type StartOptions = Partial<
   readonly logLevel?: (typeof LOG_LEVELS)[number];
   readonly logFormat?: LogFormat;
   readonly policyFile?: string;
+  readonly mayShard?: readonly number[];
 } & Partial<ProcessOptions> &
   RingFormationSettings &
   OperatorPinnedShardingLayouts;

@@ -5,7 +5,8 @@
  * 2. It removes a node only if all members are reachable and all partitions are fully replicated.
  * 3. It does not remove a node if that would push the others close to the threshold for growing.
  * 4. A threshold must be exceeded continuously for some time. A gap in the observations restarts that timer.
- * 5. It adds no node for a load that an unsharded database causes. It shards that database instead, if it may.
+ * 5. It adds no node for a load that an unsharded database causes. It shards that database instead, if the policy
+ *    names it.
  * 6. It changes nothing while one of the provider's nodes is in a data centre without replicas. Further nodes would
  *    join there too, and would not lower the load.
  */
@@ -47,14 +48,12 @@ export interface UnshardedDatabaseLoad {
   readonly accesses: number;
   /** The value that the signal `disk` would have if the members stored nothing else. */
   readonly disk: number;
-  /** Why the autoscaler may not shard the database, or null if it may. */
+  /** The verdict of the database's recorded uses, if it speaks against sharding. */
   readonly obstacle: keyof typeof OBSTACLES | null;
 }
 
 const OBSTACLES = {
-  pinned: 'an operator has chosen its layout',
-  fails: 'it has run commands that would then fail',
-  slower: 'its commands across slots are too frequent or too large',
+  fails: 'it has run commands that would fail if it were sharded',
   unknown: 'its uses are not fully recorded',
 } as const;
 
@@ -100,6 +99,9 @@ export interface ScalingDecision {
  * a node is added.
  */
 const HEADROOM = 0.85;
+
+/** An unsharded database with this share of all accesses limits the ring, even if `hot-partition` is higher or off. */
+const DOMINANT_SHARE = 0.9;
 
 /**
  * The longest time between two load observations that still counts as continuous: `intervals` decision intervals, plus
@@ -196,7 +198,7 @@ function growth(policy: Policy, memory: AutoscalerState, seen: ClusterLoadMetric
   const limits = due.map((signal) => limitingDatabase(policy, seen, signal));
   // Sharding frees no space while every node stores all data.
   const shardable = limits.find(
-    (limit, at) => limit?.obstacle === null && (due[at] !== 'disk' || maxNodes > limit.copies),
+    (limit, at) => limit && !reasonNotToShard(policy, limit) && (due[at] !== 'disk' || maxNodes > limit.copies),
   );
   if (shardable !== undefined) {
     const { db } = shardable;
@@ -204,10 +206,9 @@ function growth(policy: Policy, memory: AutoscalerState, seen: ClusterLoadMetric
     return paused(memory, grow.pauseMs, why) ?? { action: 'shard', db, reason: 'unsharded', text: why };
   }
   const [limit] = limits;
-  if (limit?.obstacle && !limits.includes(undefined)) {
-    const why = `more nodes cannot help the unsharded database ${limit.db}, and ${OBSTACLES[limit.obstacle]}`;
-    return hold('unsharded', `${text}, but ${why}: see torc db`);
-  }
+  const reason = limit && reasonNotToShard(policy, limit);
+  if (reason !== undefined && !limits.includes(undefined))
+    return hold('unsharded', `${text}, but more nodes cannot help the unsharded database ${limit?.db}, and ${reason}`);
   if (seen.nodes >= maxNodes) return hold('at-max', `${text}, but max-nodes is ${maxNodes}`);
   if (due.length === 0) return hold('rising', `${text}, but for less than ${timeText(grow.forMs)}`);
   if (seen.hotPartition >= hotPartition && !due.includes('disk')) {
@@ -217,14 +218,21 @@ function growth(policy: Policy, memory: AutoscalerState, seen: ClusterLoadMetric
   return paused(memory, grow.pauseMs, text) ?? { action: 'add', reason: 'high', text };
 }
 
+function reasonNotToShard({ mayShard }: Policy, { db, obstacle }: UnshardedDatabaseLoad): string | undefined {
+  if (!mayShard.includes(db))
+    return `the policy does not allow sharding it: add ${db} to may-shard, or run torc db shard ${db}`;
+  return obstacle === null ? undefined : `${OBSTACLES[obstacle]}: see torc db`;
+}
+
 /** Returns the unsharded database, if any, whose load alone keeps the signal high. More nodes cannot lower it. */
 function limitingDatabase(
   policy: Policy,
   { unsharded = [] }: ClusterLoadMetrics,
   signal: LoadSignal,
 ): UnshardedDatabaseLoad | undefined {
+  const share = Math.min(policy.hotPartition, DOMINANT_SHARE);
   return unsharded.find(({ accesses, disk }) =>
-    signal === 'disk' ? disk > (policy.grow.thresholds.disk ?? Infinity) : accesses >= policy.hotPartition,
+    signal === 'disk' ? disk > (policy.grow.thresholds.disk ?? Infinity) : accesses >= share,
   );
 }
 

@@ -37,6 +37,8 @@ export interface Policy {
    * single leader, so more nodes would not help.
    */
   readonly hotPartition: number;
+  /** The databases that the autoscaler may shard when they limit the ring. */
+  readonly mayShard: readonly number[];
 }
 
 const MINUTE_MS = 60_000;
@@ -48,4 +50,5 @@ export const DEFAULT_POLICY: Policy = {
   grow: { thresholds: { disk: 0.7, eventLoop: 0.6 }, forMs: 10 * MINUTE_MS, pauseMs: 30 * MINUTE_MS },
   shrink: { thresholds: { disk: 0.3, eventLoop: 0.3 }, forMs: 60 * MINUTE_MS, pauseMs: 120 * MINUTE_MS },
   hotPartition: 0.5,
+  mayShard: [],
 };

@@ -5,6 +5,7 @@
  */
 import { type ShardingLayout, SHARDING_LAYOUTS, shardingLayoutOf } from '../topology/database-layout.ts';
 import { labelOf } from '../topology/labels.ts';
+import type { MemberChange } from '../topology/member-change.ts';
 import {
   type Label,
   partitionCountOf,
@@ -30,6 +31,8 @@ const MAX_REASON_LENGTH = 400;
 export interface ShardingLayoutChangeRequest {
   readonly db: number;
   readonly layout: ShardingLayout;
+  /** The ids of the membership changes, if the request is part of an addition of nodes. */
+  readonly additions?: readonly number[];
 }
 
 export interface ShardingLayoutSwitch {
@@ -68,9 +71,19 @@ export interface ShardingLayoutChangeState {
 
 export function shardingLayoutChangeRequestsOf(topology: Topology): ShardingLayoutChangeRequest[] {
   return (labelOf(topology, REQUESTS)?.split(' ') ?? []).map((text) => {
-    const [db, layout] = text.split('=');
-    return { db: Number(db), layout: SHARDING_LAYOUTS.find((one) => one === layout) ?? 'sharded' };
+    const [db, layout, additions] = text.split('=');
+    return {
+      db: Number(db),
+      layout: SHARDING_LAYOUTS.find((one) => one === layout) ?? 'sharded',
+      ...(additions !== undefined && { additions: additions.split(',').map(Number) }),
+    };
   });
+}
+
+/** Returns the database that has yet to be sharded before this addition is done, if there is one. */
+export function databaseAwaitedBy(topology: Topology, { id, state }: MemberChange): number | undefined {
+  if (state !== 'running') return undefined;
+  return shardingLayoutChangeRequestsOf(topology).find(({ additions }) => additions?.includes(id))?.db;
 }
 
 export function pendingShardingLayoutSwitchOf(topology: Topology): ShardingLayoutSwitchAttempt | undefined {
@@ -110,7 +123,7 @@ export function labelsWithShardingLayoutChangeState(
     ...change,
   };
   const own = [
-    { key: REQUESTS, value: requests.map(({ db, layout }) => `${db}=${layout}`).join(' ') },
+    { key: REQUESTS, value: requests.map(requestText).join(' ') },
     { key: ATTEMPT, value: attemptText(attempt) },
     { key: LAST_SWITCH, value: attemptText(lastSwitch) },
     { key: FAILURE, value: failureText(failure) },
@@ -129,6 +142,10 @@ export function placementClassOfDatabase({ buckets }: Topology, db: number): str
 export function partitionIndexesOfDatabase(topology: Topology, placementClass: string, db: number): number[] {
   if (placementClass === UNSHARDED_PLACEMENT_CLASS) return [db];
   return Array.from({ length: partitionCountOf(topology, placementClass) }, (_, index) => index);
+}
+
+function requestText({ db, layout, additions }: ShardingLayoutChangeRequest): string {
+  return `${db}=${layout}${additions === undefined ? '' : `=${additions.join()}`}`;
 }
 
 function parseAttempt(text: string | undefined): ShardingLayoutSwitchAttempt | undefined {

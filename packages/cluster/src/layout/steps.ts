@@ -14,6 +14,7 @@
  * 3. A switch gives the database's old and new partitions a placement number above all earlier ones, so no append that
  *    was built under the old assignment of keys is accepted under the new one. The removal of an unused staging class
  *    does that for all partitions.
+ * 4. A request that is part of an addition of nodes is withdrawn if the addition is cancelled before the first switch.
  */
 import { assert } from '@torc/base/assert';
 import { databasesClosedForShardingChange, shardingLayoutOf } from '../topology/database-layout.ts';
@@ -23,6 +24,7 @@ import {
   pendingShardingLayoutSwitchOf,
   placementClassOfDatabase,
   hasShardingLayoutStagingClass,
+  isShardingRequested,
   partitionIndexesOfDatabase,
   labelsWithShardingLayoutChangeState,
   type ShardingLayoutChangeRequest,
@@ -42,6 +44,7 @@ import {
   TopologyError,
   UNSHARDED_PLACEMENT_CLASS,
 } from '../topology/topology.ts';
+import { withoutGrowthLabel } from './growth-label.ts';
 import { withUnshardedPlacementClass } from './unsharded-class.ts';
 
 const MAX_EMPTY_ATTEMPTS = 3;
@@ -80,7 +83,11 @@ export function withShardingLayoutChangeRequests(
   const requests = all.filter(
     (request) => finalClassOf(topology, request) !== placementClassOfDatabase(topology, request.db),
   );
-  if (JSON.stringify(requests) === JSON.stringify(earlier)) return undefined;
+  const unlabelled = withoutGrowthLabel(
+    topology,
+    wanted.map(({ db }) => db),
+  );
+  if (JSON.stringify(requests) === JSON.stringify(earlier)) return unlabelled;
   const base = withUnshardedPlacementClass(topology);
   const missing = requests.find(
     ({ db }) => placementClassNamed(base, UNSHARDED_PLACEMENT_CLASS).placements[db] === undefined,
@@ -90,7 +97,7 @@ export function withShardingLayoutChangeRequests(
   return withNextEpoch(base, {
     formatNumber,
     allowsCollections: true,
-    labels: labelsWithShardingLayoutChangeState(base, { requests, failure: undefined }),
+    labels: labelsWithShardingLayoutChangeState(unlabelled ?? topology, { requests, failure: undefined }),
   });
 }
 
@@ -106,6 +113,9 @@ export function activeShardingLayoutChangeRequest(topology: Topology): ShardingL
 export function nextShardingLayoutChangeStep(topology: Topology): ShardingLayoutChangeStep | undefined {
   if (databasesClosedForShardingChange(topology) !== undefined || pendingShardingLayoutSwitchOf(topology) !== undefined)
     return undefined;
+  const withdrawn = withdrawalsOf(topology);
+  if (withdrawn.length > 0)
+    return { kind: 'edit', next: withShardingLayoutChangeRequests(topology, withdrawn) as Topology };
   const request = activeShardingLayoutChangeRequest(topology);
   if (request === undefined) {
     if (!hasShardingLayoutStagingClass(topology)) return undefined;
@@ -222,6 +232,26 @@ export function canChangeShardingLayoutWithoutCopying(
   request: ShardingLayoutChangeRequest,
 ): boolean {
   return maySwitch(topology, { db: request.db, to: finalClassOf(topology, request) });
+}
+
+/**
+ * Returns the database that an addition of nodes is about to shard without copying, if there is one. Replicas should
+ * not move before that, or the database would need the staging class, and a new node might receive all of it first.
+ */
+export function databaseToShardBeforeMoves(topology: Topology): number | undefined {
+  const request = activeShardingLayoutChangeRequest(topology);
+  const isDue = request?.additions !== undefined && isShardingRequested(topology, request.db);
+  return isDue && canChangeShardingLayoutWithoutCopying(topology, request) ? request.db : undefined;
+}
+
+/** Returns the requests that keep the layouts of the databases whose additions have all been cancelled. */
+function withdrawalsOf(topology: Topology): ShardingLayoutChangeRequest[] {
+  const { changes = [] } = topology;
+  const isCancelled = (id: number): boolean =>
+    !changes.some((change) => change.id === id && change.state !== 'cancelling' && change.state !== 'cancelled');
+  return shardingLayoutChangeRequestsOf(topology)
+    .filter(({ db, additions }) => additions?.every(isCancelled) === true && isShardingRequested(topology, db))
+    .map(({ db }) => ({ db, layout: 'unsharded' }));
 }
 
 function finalClassOf(topology: Topology, { db, layout }: ShardingLayoutChangeRequest): string {

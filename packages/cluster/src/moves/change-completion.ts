@@ -6,9 +6,9 @@
  *    and accepts no new ones. A dead member is removed without that report.
  * 3. The change ends when all its partitions have reached their target placement. The voters are then chosen anew.
  *    A change of the replication factor waits for the voters of its plan, which has promised the failures they survive.
- *    An addition also waits while database 0 is being sharded.
+ *    An addition also waits for the databases that it was asked to shard.
  */
-import { awaitsSharding } from '../layout/shard-on-growth.ts';
+import { databaseAwaitedBy } from '../layout/change-state.ts';
 import { withNextEpoch, removeMember, setVoters } from '../topology/edits.ts';
 import { TOPOLOGY_LIMITS } from '../topology/limits.ts';
 import type { MemberChange } from '../topology/member-change.ts';
@@ -43,7 +43,7 @@ export interface MemberStatesForChangeCompletion extends UnreachableMembers {
  */
 export function mayHaveMemberChangeToComplete(topology: Topology, unreachable: UnreachableMembers): boolean {
   return unfinishedMemberChanges(topology).some((change) => {
-    if (change.state === 'paused' || awaitsSharding(topology, change)) return false;
+    if (isWaiting(topology, change)) return false;
     const leaver = leavingMemberOf(topology, change)?.actor;
     if (leaver === undefined) return remainingMovesOf(topology, change, unreachable).partitions === 0;
     return topology.voters.includes(leaver) || !holdsReplicas(topology, leaver);
@@ -59,13 +59,14 @@ export function nextMemberChangeCompletionStep(
   facts: MemberStatesForChangeCompletion,
 ): Topology | undefined {
   for (const change of unfinishedMemberChanges(topology)) {
-    const next =
-      change.state === 'paused' || awaitsSharding(topology, change)
-        ? undefined
-        : completionStepOf(topology, change, facts);
+    const next = isWaiting(topology, change) ? undefined : completionStepOf(topology, change, facts);
     if (next !== undefined) return next;
   }
   return undefined;
+}
+
+function isWaiting(topology: Topology, change: MemberChange): boolean {
+  return change.state === 'paused' || databaseAwaitedBy(topology, change) !== undefined;
 }
 
 function completionStepOf(

@@ -79,8 +79,10 @@ export interface MemberChangePlan {
   /** The placement constraints that cannot be met after the change. */
   readonly violations: readonly string[];
   readonly warnings: readonly string[];
-  /** The databases that the change shards first. */
+  /** The databases that the change shards. */
   readonly shards?: readonly number[];
+  /** Present if some databases in use will be on fewer members than the ring has. `command` would spread them. */
+  readonly staysUnsharded?: { readonly databases: readonly number[]; readonly command: string };
   /** Whether a leaving member is unreachable, in which case the change does not wait for it. */
   readonly isDead: boolean;
   /** Whether all members are reachable now, and every partition has its target number of complete replicas. */

@@ -27,6 +27,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { pendingShardingLayoutSwitchOf, hasShardingLayoutStagingClass } from '../layout/change-state.ts';
+import { databaseToShardBeforeMoves } from '../layout/steps.ts';
 import type { MemberChange } from '../topology/member-change.ts';
 import type { ReplicaEdit } from '../topology/replica-edits.ts';
 import { needsUnanimousVote, type Member, type PartitionPlacement, type Topology } from '../topology/topology.ts';
@@ -189,6 +190,9 @@ export function nextReplicaMoveSteps(
   const lacksReplica = (one: Reported): number => Number(one.actors.some((actor) => isAway(one, actor, outlook)));
   const resting = reported.filter((one) => !isMoving(one));
   const held = heldBy(situation.topology);
+  // While a member with replicas is down, the switch cannot happen, and repairs must not wait for it.
+  const isIntact = ![...situation.down].some((actor) => held.has(actor));
+  if (isIntact && databaseToShardBeforeMoves(situation.topology) !== undefined) return edits;
   for (const one of resting.sort((a, b) => lacksReplica(b) - lacksReplica(a))) {
     if (free <= 0) break;
     const to = receiverOf(one, outlook, reports, held);

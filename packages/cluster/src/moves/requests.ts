@@ -101,7 +101,7 @@ export function startMemberChange(
   replicaBytes = 0,
 ): Topology {
   const topology = withTargetPlacement(last);
-  const firstId = (topology.changes?.at(-1)?.id ?? 0) + 1;
+  const firstId = nextMemberChangeId(topology);
   const changes = partsOf(request).map((part, at) => changeOf(topology, part, firstId + at, origin));
   const repeated = changes.find(({ node }, at) => changes.findIndex((other) => other.node === node) < at);
   if (repeated !== undefined)
@@ -113,6 +113,10 @@ export function startMemberChange(
   const listed = { ...next, changes: mergeMemberChanges(next, [...superseded, ...changes]) };
   const logged = changes.map((one) => withSizeAndLog(listed, one, origin, replicaBytes));
   return withNextEpoch(listed, { changes: mergeMemberChanges(listed, logged) });
+}
+
+export function nextMemberChangeId({ changes }: Topology): number {
+  return (changes?.at(-1)?.id ?? 0) + 1;
 }
 
 export function additionOf([node, ...others]: readonly JoiningNode[]): Extract<MemberChangeRequest, { kind: 'add' }> {

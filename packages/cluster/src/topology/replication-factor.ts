@@ -49,3 +49,15 @@ function parseCount(text: string): number {
   if (count < 1 || count > MAX_COUNT) throw new TopologyError(EXPECTED);
   return count;
 }
+
+/**
+ * Whether a sharded database would use more of these members than an unsharded one. With counts per data centre, each
+ * is judged alone, and members elsewhere store nothing.
+ */
+export function hasMoreMembersThanReplicas(
+  members: readonly { readonly dc: string }[],
+  { replicaCount, replicaCountByDc }: ReplicationFactor,
+): boolean {
+  if (replicaCountByDc.length === 0) return members.length > replicaCount;
+  return replicaCountByDc.some((one) => members.filter(({ dc }) => dc === one.dc).length > one.replicaCount);
+}

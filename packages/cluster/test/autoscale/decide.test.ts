@@ -160,21 +160,40 @@ test('high disk usage adds a node, unless an unsharded database alone exceeds th
   const decisionFor = (
     seen: Partial<ClusterLoadMetrics>,
     disk: number,
-    obstacle: 'pinned' | null,
-    policy = DEFAULT_POLICY,
+    obstacle: 'fails' | null,
+    policy: Partial<Policy> = {},
   ): string => {
     const nowMs = DEFAULT_POLICY.grow.pauseMs;
     const memory = { ...initialAutoscalerState(0), lookedMs: nowMs, highSinceMs: { disk: 0, eventLoop: 0 } };
     const inputs = { ...CALM, disk: 0.8, ...seen, unsharded: [{ db: 1, copies: 3, accesses: 0, disk, obstacle }] };
-    const { action, reason } = decideScaling(policy, memory, inputs, nowMs).decision;
+    const { action, reason } = decideScaling(
+      { ...DEFAULT_POLICY, mayShard: [1], ...policy },
+      memory,
+      inputs,
+      nowMs,
+    ).decision;
     return `${action} ${reason}`;
   };
-  assert.equal(decisionFor({ nodes: 3 }, 0.75, null, { ...DEFAULT_POLICY, maxNodes: 3 }), 'hold at-max');
+  assert.equal(decisionFor({ nodes: 3 }, 0.75, null, { maxNodes: 3 }), 'hold at-max');
   assert.equal(decisionFor({}, 0.6, null), 'add high');
   assert.equal(decisionFor({}, 0.75, null), 'shard unsharded');
   assert.equal(decisionFor({ nodes: DEFAULT_POLICY.maxNodes }, 0.75, null), 'shard unsharded');
-  assert.equal(decisionFor({}, 0.75, 'pinned'), 'hold unsharded');
-  assert.equal(decisionFor({ eventLoop: 0.9 }, 0.75, 'pinned'), 'add high');
+  assert.equal(decisionFor({}, 0.75, 'fails'), 'hold unsharded');
+  assert.equal(decisionFor({ eventLoop: 0.9 }, 0.75, 'fails'), 'add high');
+});
+
+test('a busy unsharded database is sharded only if the policy names it, and otherwise gets no further node', () => {
+  const nowMs = DEFAULT_POLICY.grow.pauseMs;
+  const memory = { ...initialAutoscalerState(0), lookedMs: nowMs, highSinceMs: { eventLoop: 0 } };
+  const unsharded = [{ db: 0, copies: 3, accesses: 1, disk: 0, obstacle: null }];
+  const decisionWith = (policy: Partial<Policy>): ScalingDecision =>
+    decideScaling({ ...DEFAULT_POLICY, ...policy }, memory, { ...CALM, eventLoop: 0.9, unsharded }, nowMs).decision;
+  for (const policy of [{}, { mayShard: [1] }, { hotPartition: Infinity }]) {
+    const { action, text } = decisionWith(policy);
+    assert.equal(action, 'hold');
+    assert.match(text, /the policy does not allow sharding it: add 0 to may-shard, or run torc db shard 0$/);
+  }
+  assert.equal(decisionWith({ mayShard: [0] }).action, 'shard');
 });
 
 function decisionAfterCalmDay(seen: Partial<ClusterLoadMetrics>, policy: Partial<Policy> = {}): ScalingDecision {

@@ -34,7 +34,6 @@ import {
 import { isUnshardedDatabase } from './shared-hash-range.ts';
 import { haveOneTagPrefix, keyAt, slotAt, SlotComparison } from './slot-comparison.ts';
 import { UseDescription } from './use-description.ts';
-import { UseMeter } from './use-meter.ts';
 
 const EFFECTS: Readonly<Record<MultiSlotRoute, MultiSlotUsageKind>> = {
   split: 'loses-atomicity',
@@ -47,12 +46,6 @@ const EFFECTS: Readonly<Record<MultiSlotRoute, MultiSlotUsageKind>> = {
 /** Building a name for each call would cost more than counting the call. */
 const DISPLAY_NAMES = new WeakMap<Command, string>();
 
-/** Like the blocking commands, these use only a few elements of their collections. */
-const ELEMENT_COMMANDS: ReadonlySet<string> = new Set(['lmove', 'rpoplpush', 'smove', 'lmpop', 'zmpop']);
-
-/** Keeps a transaction with many scripts from visiting all its writes for each of them. */
-const MAX_EARLIER_WRITES = 64;
-
 interface RunningScript {
   readonly program: { readonly sha: string };
   readonly functionName?: string | undefined;
@@ -60,37 +53,25 @@ interface RunningScript {
   readonly needsUnshardedDatabase?: boolean;
 }
 
-/**
- * Call before a command runs. `ScriptCrossSlotTracker` examines scripts, and EXEC covers its queued commands. Returns
- * the value of `Call.inputSize`.
- */
-export function recordIfKeysSpanSlots(call: Call, command: Command): UseMeter | undefined {
-  if (command.script !== undefined || call.origin.crossSlot !== undefined) return undefined;
-  const isNested = call.session.isScript || call.transaction !== undefined;
-  if (command.runsQueue === true) {
-    recordTransaction(call, call.session.transaction);
-    return undefined;
-  }
-  const meter = isNested ? call.origin.useMeter : recordCommand(call, command);
-  if (meter === undefined || command.blocking !== undefined || ELEMENT_COMMANDS.has(command.name)) return undefined;
-  return meter;
+/** Call before a command runs. `ScriptCrossSlotTracker` examines scripts, and EXEC covers its queued commands. */
+export function recordIfKeysSpanSlots(call: Call, command: Command): void {
+  if (command.script !== undefined || call.origin.crossSlot !== undefined) return;
+  if (command.runsQueue === true) recordTransaction(call, call.session.transaction);
+  else if (!call.session.isScript && call.transaction === undefined) recordCommand(call, command);
 }
 
-function recordCommand(call: Call, command: Command): UseMeter | undefined {
+function recordCommand(call: Call, command: Command): void {
   const { args, db, node } = call;
   // WATCH matters only as part of its transaction.
-  if (command.skipsQueue === true || !mayHaveSeveralKeys(command, args) || call.origin.isWoken) return undefined;
-  if (haveOneTagPrefix(command, args) || !isUnshardedDatabase(call, db)) return undefined;
+  if (command.skipsQueue === true || !mayHaveSeveralKeys(command, args) || call.origin.isWoken) return;
+  if (haveOneTagPrefix(command, args) || !isUnshardedDatabase(call, db)) return;
   const { differing } = new SlotComparison().addKeys(command, args);
-  if (differing === undefined) return undefined;
+  if (differing === undefined) return;
   // A flush deletes these keys itself, and works in both layouts.
-  if (isFlushCutoffKey(args.bytes, args.starts[1] as number, args.ends[1] as number)) return undefined;
+  if (isFlushCutoffKey(args.bytes, args.starts[1] as number, args.ends[1] as number)) return;
   const mayBlock = isBlockingCommand(command) && blockingTimeoutMsOf(command, args) !== undefined;
   const kind = EFFECTS[routeOfCommand(call, command, mayBlock)];
   node.uses.note(db, kind, new UseDescription(nameOf(command), differing));
-  const meter = kind === 'slower' ? UseMeter.of(node.uses, db) : undefined;
-  meter?.addArguments(args, keyArguments(command, args));
-  return meter;
 }
 
 /** Records a pattern of SORT that may name keys of other slots. */
@@ -98,7 +79,6 @@ export function recordCrossSlotSortPattern(call: Call, pattern: string): void {
   const { args, db, node } = call;
   const kind = call.transaction?.canCrossSlots === false ? 'fails' : 'slower';
   node.uses.note(db, kind, new UseDescription('SORT', [keyAt(args, 1), ByteRange.of(latin1Bytes(pattern))]));
-  call.inputSize ??= UseMeter.of(node.uses, db);
 }
 
 /** Records a command on all keys that is part of a transaction or script. */
@@ -132,9 +112,6 @@ export class ScriptCrossSlotTracker {
   /** Undefined until the script has declared or used a key. */
   #slot: number | undefined;
   #isNoted = false;
-  /** Present once the script, or its transaction, is known to cross slots. */
-  #meter: UseMeter | undefined;
-  #replyBytes = 0;
 
   /** `call` is that of the script. Returns `undefined` if the script need not be examined. */
   static of(call: Call, script: RunningScript): ScriptCrossSlotTracker | undefined {
@@ -144,7 +121,6 @@ export class ScriptCrossSlotTracker {
   private constructor(call: Call, script: RunningScript) {
     this.#outer = call;
     this.#script = script;
-    this.#meter = call.origin.useMeter;
     // A transaction is routed before it runs, so its scripts cannot move to the slot of their first key.
     if (script.keyCount === 0) this.#slot = call.transaction?.scriptSlot;
     if (script.needsUnshardedDatabase === true) this.#note(call, 'fails', 'with the flag no-cluster', []);
@@ -163,15 +139,6 @@ export class ScriptCrossSlotTracker {
     // `recordWholeDatabaseCommandUse` counts a scan, but does not know the script's transaction.
     if (command.scansRing === true && this.#outer.transaction?.canCrossSlots === false)
       this.#note(call, 'fails', 'across slots', []);
-    else if (command.scansRing === true) this.#startMeter(call);
-    call.origin.useMeter = this.#meter;
-    this.#meter?.addArguments(args, keyArguments(command, args));
-  }
-
-  /** Call after that command, with the size of its reply and of all writes so far. */
-  addResult(replyBytes: number, writtenBytes: number): void {
-    this.#replyBytes += replyBytes;
-    this.#meter?.reach(Math.max(this.#replyBytes, writtenBytes));
   }
 
   #addKey(call: Call, arg: number): void {
@@ -181,22 +148,6 @@ export class ScriptCrossSlotTracker {
     if (slot === this.#slot) return;
     const kind = this.#outer.transaction?.canCrossSlots === false ? 'fails' : 'slower';
     this.#note(call, kind, 'across slots', [keyAt(call.args, arg)]);
-    this.#startMeter(call);
-  }
-
-  /** The declared keys, and those written before the script left its slot, would be locked too. */
-  #startMeter({ db, keyspace, node }: Call): void {
-    if (this.#meter !== undefined) return;
-    this.#meter = UseMeter.of(node.uses, db);
-    if (this.#meter === undefined) return;
-    const keyCount = Math.min(this.#script.keyCount, MAX_KEYS_EXTRACTED_PER_COMMAND);
-    for (let index = 0; index < keyCount; index += 1)
-      this.#meter.addKey(keyAt(this.#outer.args, FIRST_SCRIPT_KEY_ARG_INDEX + index));
-    const writes = keyspace.pendingBytes > 0 ? keyspace.keyChanges?.writes : undefined;
-    if (writes === undefined) return;
-    const { length } = writes.all;
-    for (let index = Math.max(0, length - MAX_EARLIER_WRITES); index < length; index += 1)
-      this.#meter.addKey(writes.keyAt(index));
   }
 
   /** A script's source is not shown, because programs may build values into it. */
@@ -241,11 +192,6 @@ function noteTransaction(
   const unsplit = route === 'split' ? undefined : routed.find((one) => !runsInSplitTransaction(one));
   const cause = watched.length > 0 ? ' after WATCH' : unsplit ? ` of ${nameOf(unsplit.command)}` : '';
   node.uses.note(db, EFFECTS[route], new UseDescription(`MULTI${cause}`, differing));
-  if (route !== 'cross-slot') return;
-  const meter = (transaction.useMeter = UseMeter.of(node.uses, db));
-  if (meter === undefined) return;
-  for (const { key } of watched) meter.addKey(key);
-  for (const { args, command } of queue) meter.addArguments(args, keyArguments(command, args));
 }
 
 /** False for TORC.EXPLAIN too, which has a key, but runs on the client's node. */

@@ -142,7 +142,6 @@ export class ScriptCommandRunner {
     if (this.trial?.hasBegun === true) return;
     this.trial?.keepSample(command);
     const writtenBytes = command.writes ? call.keyspace.pendingBytes - this.#earlierBytes : 0;
-    this.#use?.addResult(call.reply.end, writtenBytes);
     // The difference is negative if the script shrinks a collection that its transaction has already changed.
     if (writtenBytes !== 0) call.session.allowsOom = true;
     if (call.waitBatch > this.#outer.waitBatch) this.#outer.waitBatch = call.waitBatch;

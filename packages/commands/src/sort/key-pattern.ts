@@ -58,7 +58,6 @@ export class KeyPattern {
     if (this.#prefix.length + element.length + this.#suffix.length > call.node.limits.keyBytes) return undefined;
     const key = latin1Bytes(this.#prefix + element + this.#suffix);
     lookup.args = argsFromValues([key]);
-    call.inputSize?.addKey({ bytes: key, start: 0, end: key.length });
     // Continue without a key of another slot, so that all such keys are fetched in one round. The command is repeated.
     if (call.origin.crossSlot?.request(copyKeyArg(lookup.args, call.db, 0)) === false) return undefined;
     const nowMs = call.node.wallMs();

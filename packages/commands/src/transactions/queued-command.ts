@@ -18,7 +18,6 @@ export function markCallAsInTransaction(call: Call, transaction: Transaction<Com
     scriptSlot: hasScripts ? slotOfTransaction(transaction) : undefined,
     canCrossSlots: canCrossSlots(transaction),
   };
-  call.origin.useMeter = transaction.useMeter;
 }
 
 /** Throws a `Refusal` if the transaction would add data to a full disk, or to a database that is above its budget. */
@@ -52,8 +51,6 @@ export function endQueuedCommand(call: Call, transaction: Transaction<Command>, 
   }
   const { keyspace, transaction: mode } = call;
   if (mode !== undefined) mode.keptBytes = keyspace.dropReplacedWrites(0, mode.keptBytes);
-  transaction.useMeter?.addInput(call.reply.end - call.replyBegin);
-  transaction.useMeter?.reach(call.keyspace.pendingBytes);
   // Integers and errors are written without a check of the limit.
   call.reply.reserveValues(0);
   requireForwardedReplySizeLimit(call);

@@ -5,7 +5,6 @@ import { isMajority } from '@torc/cluster/quorum/ring-majority';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { replicationFactorOf } from '@torc/cluster/topology/replication-factor';
 import type { Member, Topology } from '@torc/cluster/topology/topology';
-import { isShardingLayoutChangeManualOnly } from '@torc/cluster/layout/shard-on-growth';
 import { shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
 import { obstacleToSharding } from '@torc/node/usage/multi-slot-usage-record';
 import type { RingView } from '@torc/ring/membership/ring-view';
@@ -104,8 +103,8 @@ export class ScalableRingAdapter implements ScalableRing {
 
   async shard(db: number): Promise<string | undefined> {
     // The warnings are not passed on, because they quote keys and decisions are logged.
-    const { isSafe } = await assessShardingSafety(this.#member.node, db);
-    if (!isSafe) return 'the members have not confirmed that it is safe: see torc db';
+    const { safe } = await assessShardingSafety(this.#member.node, [db]);
+    if (!safe.includes(db)) return 'the members have not confirmed that it is safe: see torc db';
     const change = await this.#databases.changeLayout([db], 'sharded', 0);
     return typeof change === 'string' ? undefined : change.message;
   }
@@ -135,9 +134,7 @@ function unshardedLoads(
       copies: topology.classes[0]?.replicaCount ?? 0,
       accesses: thousandths((heat.get(router.partitionAt(db, 0) ?? -1) ?? 0) / allHeat),
       disk: thousandths(Math.max(0, ...disks)),
-      obstacle: isShardingLayoutChangeManualOnly(topology, db)
-        ? 'pinned'
-        : (obstacleToSharding(node.uses.of(db)) ?? null),
+      obstacle: obstacleToSharding(node.uses.of(db)) ?? null,
     };
   });
   return all.filter(({ accesses, disk }) => accesses > 0 || disk > 0);

@@ -193,6 +193,7 @@ function hasWork(topology: Topology): boolean {
 
 function isDue(topology: Topology, { db, to }: ShardingLayoutSwitch): boolean {
   const step = nextShardingLayoutChangeStep(topology);
+  if (step?.kind === 'edit') return false;
   const due = step?.kind === 'switch' ? step : switchOfEmptyDatabase(topology);
   return due?.db === db && due.to === to;
 }

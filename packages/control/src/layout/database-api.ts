@@ -10,11 +10,7 @@ import {
   withDatabasesReopened,
 } from '@torc/cluster/topology/database-layout';
 import { shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
-import {
-  AUTO_SHARDED_DATABASE,
-  isShardOnGrowthEnabled,
-  withShardOnGrowthDisabled,
-} from '@torc/cluster/layout/shard-on-growth';
+import { hasGrowthLabel } from '@torc/cluster/layout/growth-label';
 import type { TopologyChange } from '@torc/ring/membership/topology-change-proposer';
 import { sleep } from '@torc/node/time/sleep';
 import {
@@ -83,7 +79,6 @@ export class DatabaseApi {
       const empty = (await this.#areEmpty(changing)) ? changing : [];
       await this.#reopen();
       await this.#request(databases, layout);
-      await this.#pin(databases);
       const { topology } = this.#member.ring;
       const copying = shardingLayoutChangeRequestsOf(topology).filter(
         (one) => !canChangeShardingLayoutWithoutCopying(topology, one),
@@ -169,16 +164,11 @@ export class DatabaseApi {
     });
   }
 
-  /** An operator's choice for database 0 replaces the rule that shards it when the ring grows. */
-  async #pin(databases: readonly number[]): Promise<void> {
-    const applies = databases.includes(AUTO_SHARDED_DATABASE) && isShardOnGrowthEnabled(this.#member.ring.topology);
-    if (applies) await this.#edit(withShardOnGrowthDisabled);
-  }
-
   async #request(databases: readonly number[], layout: ShardingLayout): Promise<void> {
     const { layouts, ring } = this.#member;
     const changing = this.#withOtherLayout(databases, layout);
-    if (changing.length === 0 && !this.#isPending(databases)) return;
+    const isLabelled = databases.some((db) => hasGrowthLabel(ring.topology, db));
+    if (changing.length === 0 && !this.#isPending(databases) && !isLabelled) return;
     if (changing.length > 0 && layouts.unavailableReason !== undefined)
       throw new MemberChangeRefusal('unavailable', layouts.unavailableReason);
     if (layout === 'unsharded') requireDiskSpace(ring.topology, changing, await this.#spaces());

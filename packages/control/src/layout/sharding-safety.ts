@@ -8,19 +8,24 @@ import { multiSlotUsageWarnings } from '@torc/node/usage/multi-slot-usage-warnin
 import { memberOf, type RingMember } from '../member.ts';
 
 export interface ShardingSafetyAssessment {
-  /** See `obstacleToSharding`. Lost atomicity, and rare and small commands across slots, only cause warnings. */
-  readonly isSafe: boolean;
+  /** The databases that a policy may shard: a majority has reported their uses, and `obstacleToSharding` finds none. */
+  readonly safe: readonly number[];
   /** One sentence for each finding. They quote clients' keys, so they must not be logged. */
   readonly warnings: readonly string[];
 }
 
 /** On a ring, this first collects the records of the other members, which can take two seconds. */
-export async function assessShardingSafety(node: TorcNode, db: number): Promise<ShardingSafetyAssessment> {
+export async function assessShardingSafety(
+  node: TorcNode,
+  databases: readonly number[],
+): Promise<ShardingSafetyAssessment> {
   const isCurrent = (await memberOf(node)?.uses.exchangeWithAll()) ?? true;
-  const use = node.uses.of(db);
-  const warnings = multiSlotUsageWarnings(new Map([[db, use]]), node.wallMs());
-  if (!isCurrent) warnings.push(`too few members have reported how database ${db} is used: try again when they are up`);
-  return { isSafe: isCurrent && obstacleToSharding(use) === undefined, warnings };
+  const warnings = multiSlotUsageWarnings(new Map(databases.map((db) => [db, node.uses.of(db)])), node.wallMs());
+  if (!isCurrent)
+    warnings.push(
+      `too few members have reported how database ${databases.join(', ')} is used: try again when they are up`,
+    );
+  return { safe: databases.filter((db) => isCurrent && obstacleToSharding(node.uses.of(db)) === undefined), warnings };
 }
 
 /**

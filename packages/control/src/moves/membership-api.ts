@@ -12,17 +12,15 @@ import { unfinishedMemberChanges, unfinishedReplicationChange } from '@torc/clus
 import {
   type MemberChangeRequestOrigin,
   cancelMemberChange,
-  joinersOf,
   MemberChangeRefusal,
   partsOf,
   setMemberChangePaused,
   startMemberChange,
   subjectOf,
 } from '@torc/cluster/moves/requests';
-import { shardingLayoutOf, unshardedDatabases } from '@torc/cluster/topology/database-layout';
+import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { labelOf, withLabel } from '@torc/cluster/topology/labels';
-import { AUTO_SHARDED_DATABASE, isShardOnGrowthEnabled } from '@torc/cluster/layout/shard-on-growth';
 import {
   allowsMembershipChanges,
   memberNamed,
@@ -47,17 +45,18 @@ import {
   catchTopologyError,
 } from '@torc/ring/membership/change-results';
 import { bytesByDatabase } from '../databases/stored-databases.ts';
-import { withLayoutRequestsForUses } from '../layout/sharding-safety.ts';
 import type { RingMember } from '../member.ts';
 import { ProposedMembershipChange, memberChangeRequestOriginOf } from './proposed-membership-change.ts';
 import { failureDomainReport } from '../status/failure-domain-status.ts';
 import { membershipChangeStatus } from '../status/membership-change-status.ts';
 import {
-  decideShardOnGrowth,
-  DECISION_NOT_TO_SHARD,
+  type AdditionSharding,
+  checkAdditionSharding,
+  layoutNotesOf,
+  NO_SHARDING,
   planMemberChangeWithSharding,
-  type ShardOnGrowthDecision,
-} from '../layout/sharding-on-growth.ts';
+  withAdditionSharding,
+} from '../layout/addition-sharding.ts';
 
 /**
  * How long a topology proposal is retried, and (`RETRY_MS`) the pause between attempts. Retries are needed because a
@@ -65,12 +64,6 @@ import {
  */
 const TIMEOUT_MS = 5000;
 const RETRY_MS = 100;
-
-/**
- * How long an addition waits for database 0 to be sharded in place. After that both changes proceed together, which
- * copies more.
- */
-const SHARDING_MS = 3000;
 
 /** Stall warnings measure work in bytes. With this cost per member and partition, they begin at 16 members. */
 const PLANNING_BYTES = 128;
@@ -83,10 +76,12 @@ const NO_MAJORITY =
 export class MembershipApi {
   readonly #member: RingMember;
   readonly #clock: Clock;
+  readonly #shardsUnasked: boolean;
 
   constructor(member: RingMember, clock: Clock) {
     this.#member = member;
     this.#clock = clock;
+    this.#shardsUnasked = member.node.probe.planted('growth-shards-database');
   }
 
   /** Whether this node has been removed from the topology. It then serves nothing and should be closed. */
@@ -130,7 +125,7 @@ export class MembershipApi {
   ): Promise<MemberChangePlan | RefusedTopologyChange> {
     return catchTopologyError(async () => {
       const diskUsages = await this.#prepare(request, options);
-      const sharding = await this.#decideSharding(request);
+      const sharding = await this.#checkSharding(request, options);
       const { plan } = this.#preview(request, sharding, diskUsages);
       const joinerNotes = [...(options.joiners?.values() ?? [])].flatMap(({ notes }) => notes);
       return { ...plan, warnings: [...plan.warnings, ...joinerNotes, ...(options.notes ?? [])] };
@@ -148,12 +143,13 @@ export class MembershipApi {
     return catchTopologyError(async () => {
       const { ring } = this.#member;
       const diskUsages = await this.#prepare(request, options);
-      const sharding = await this.#decideSharding(request);
+      const sharding = await this.#checkSharding(request, options);
       const { plan, request: planned } = this.#preview(request, sharding, diskUsages);
       if (plan.isDead && options.requiresReachable === true)
         throw new MemberChangeRefusal('unavailable', `${subjectOf(request)} is unreachable, and may hold hints`);
-      if (sharding.shards) await this.#shardFirst();
-      const { notes = [], joiners } = options;
+      const { joiners } = options;
+      // A node that joins by itself shows no plan, so the log of its change has these notes too.
+      const notes = [...(options.notes ?? []), ...layoutNotesOf(plan)];
       const origin = { ...memberChangeRequestOriginOf(ring, this.#clock, diskUsages), notes, joiners };
       const replicaBytes = plan.bytes / Math.max(plan.replicas, 1);
       const asked = new ProposedMembershipChange(ring.topology, origin, {
@@ -165,12 +161,10 @@ export class MembershipApi {
           const refusal = options.refusalIn?.(now);
           if (refusal !== undefined) throw new MemberChangeRefusal(refusal.refused, refusal.message);
           this.#warnOfPlanning();
-          return startMemberChange(withAddresses(now, options), planned, origin, replicaBytes);
+          const prepared = withAdditionSharding(this.#member, sharding, withAddresses(now, options), request);
+          return startMemberChange(prepared, planned, origin, replicaBytes);
         }),
       );
-      // Nodes that join at the same time may each have found too few members.
-      if (request.kind === 'add' && !sharding.shards && (await decideShardOnGrowth(this.#member, [])).shards)
-        await catchTopologyError(() => this.#requestSharding());
       const first = this.#statusOf(asked.idIn(ring.topology) ?? 0);
       const [, ...others] = partsOf(request).map((_, at) => this.#statusOf(first.id + at));
       return others.length === 0 ? first : { ...first, others };
@@ -275,7 +269,7 @@ export class MembershipApi {
 
   #preview(
     request: MemberChangeRequest,
-    sharding: ShardOnGrowthDecision,
+    sharding: AdditionSharding,
     diskUsages: ReadonlyMap<string, DiskUsage>,
   ): ReturnType<typeof planWithinFreeSpace> {
     const { topology } = this.#member.ring;
@@ -289,28 +283,9 @@ export class MembershipApi {
     this.#member.peers.stallWarnings.announce(PLANNING_BYTES * members.length * 2 ** partitionBits);
   }
 
-  #decideSharding(request: MemberChangeRequest): Promise<ShardOnGrowthDecision> {
-    return request.kind === 'add'
-      ? decideShardOnGrowth(this.#member, joinersOf(request))
-      : Promise.resolve(DECISION_NOT_TO_SHARD);
-  }
-
-  #requestSharding(): Promise<void> {
-    const requests = [{ db: AUTO_SHARDED_DATABASE, layout: 'sharded' }] as const;
-    return this.#proposeWithRetries((now) =>
-      isShardOnGrowthEnabled(now) ? withLayoutRequestsForUses(this.#member, now, requests) : undefined,
-    );
-  }
-
-  async #shardFirst(): Promise<void> {
-    await this.#requestSharding();
-    const deadlineMs = this.#clock.monotonicMs() + SHARDING_MS;
-    const isSharded = (): boolean => shardingLayoutOf(this.#member.ring.topology, AUTO_SHARDED_DATABASE) === 'sharded';
-    while (
-      !isSharded() &&
-      this.#member.layouts.unavailableReason === undefined &&
-      (await this.#pauseBeforeRetry(deadlineMs))
-    );
+  #checkSharding(request: MemberChangeRequest, options: MembershipChangeOptions): Promise<AdditionSharding> {
+    if (request.kind !== 'add') return Promise.resolve(NO_SHARDING);
+    return checkAdditionSharding(this.#member, this.#shardsUnasked ? { ...options, mayShard: [0] } : options);
   }
 
   #edit(

@@ -1,5 +1,6 @@
 /** Computes the progress of a membership change from one member's topology and failure detector. */
-import { awaitsSharding } from '@torc/cluster/layout/shard-on-growth';
+import { databaseAwaitedBy } from '@torc/cluster/layout/change-state';
+import { databaseToShardBeforeMoves } from '@torc/cluster/layout/steps';
 import { skippedMembersOf } from '@torc/cluster/moves/change-completion';
 import { freeBytesNeededToReceiveReplicas } from '@torc/cluster/moves/change-plan';
 import {
@@ -72,8 +73,9 @@ function obstacleOf(
   if (leaver !== undefined && down.has(leaver.actor) && !change.isDead && !holdsReplicas(topology, leaver.actor)) {
     return `${leaver.id} to come back up and deliver its hints: if it is permanently gone, run torc remove again`;
   }
-  if (partitions === 0 && awaitsSharding(topology, change))
-    return 'database 0 to be sharded: see torc db, or keep it unsharded with torc db cancel 0';
+  const db = partitions === 0 ? databaseAwaitedBy(topology, change) : databaseToShardBeforeMoves(topology);
+  if (db !== undefined)
+    return `database ${db} to be sharded: see torc db, or keep it unsharded with torc db cancel ${db}`;
   if (down.size === 0) return null;
   if (partitions === 0) {
     const awaited = change.kind === 'replicas' ? awaitedVoters(topology, (actor) => !down.has(actor)) : [];

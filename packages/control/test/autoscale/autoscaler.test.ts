@@ -11,6 +11,7 @@ import type { ScalableRing, RingLoadSnapshot } from '../../src/autoscale/scalabl
 
 const POLICY: Policy = {
   ...DEFAULT_POLICY,
+  mayShard: [2],
   maxNodes: 5,
   everyMs: 1000,
   grow: { thresholds: { commands: 100 }, forMs: 3000, pauseMs: 5000 },

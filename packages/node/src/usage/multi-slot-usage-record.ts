@@ -5,16 +5,14 @@
  * 1. The first use of each group (`usage-tally.ts`) is saved at once, but no reply waits for that.
  * 2. Later uses are counted in memory, and added to the saved counts within `COUNT_SAVE_INTERVAL_MS`. If two members
  *    add to a count at the same moment, one addition is lost. That is rare, because the database has one leader.
- * 3. A use that makes the `slower` ones too contended or too large (`usage-peaks.ts`) is saved at once too.
- * 4. Where commands cannot cross slots, `slower` uses are saved and reported as `fails`.
- * 5. If uses may have been missed, the database counts as unknown until an operator clears its record.
+ * 3. Where commands cannot cross slots, `slower` uses are saved and reported as `fails`.
+ * 4. If uses may have been missed, the database counts as unknown until an operator clears its record.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Bucket } from '../bucket.ts';
 import { SharedDocument } from '../documents/shared-document.ts';
-import type { KeyBytes } from './key-prefix.ts';
 import {
   type MultiSlotUsageEntryKind,
   MAX_EXAMPLE_COMMAND_CHARS,
@@ -23,7 +21,6 @@ import {
   entryIdOf,
   usageDocumentOf,
 } from './usage-document.ts';
-import { dailyPeakEntries, type PeakName, savedPeaks, type UsagePeaks, UsagePeakTally } from './usage-peaks.ts';
 import { type MultiSlotUse, type TalliedGroup, UsageTally } from './usage-tally.ts';
 
 const USAGE_KINDS = ['fails', 'slower', 'loses-atomicity'] as const;
@@ -34,11 +31,6 @@ export interface MultiSlotCommandExample {
   readonly atMs: number;
   /** The command's name and some of its keys, as printable ASCII. It contains no values. */
   readonly example: string;
-}
-
-export interface SlowerUses extends MultiSlotCommandExample, UsagePeaks {
-  /** The recent peaks that are too high for automatic sharding. `perMinute` means that of the busiest key. */
-  readonly exceeded: readonly PeakName[];
 }
 
 export interface AffectedCommand extends UsageGroup {
@@ -53,7 +45,7 @@ export interface DatabaseMultiSlotUsage {
   readonly verdict: MultiSlotUsageKind | 'unknown' | 'safe';
   readonly fails: MultiSlotCommandExample | null;
   /** Absent before release 0.4. */
-  readonly slower?: SlowerUses | null;
+  readonly slower?: MultiSlotCommandExample | null;
   readonly losesAtomicity: MultiSlotCommandExample | null;
   /** Uses before this time may be missing from the record. */
   readonly unrecordedBeforeMs: number | null;
@@ -77,7 +69,6 @@ export class MultiSlotUsageRecord {
     slower: [],
     'loses-atomicity': [],
   };
-  readonly #peaks: (UsagePeakTally | undefined)[] = [];
   #saveTimer: Timer | undefined;
 
   constructor({ clock, disk }: { readonly clock: Clock; readonly disk: Disk }, buckets: readonly Bucket[]) {
@@ -96,13 +87,11 @@ export class MultiSlotUsageRecord {
     const fails = useOf(saved('fails') ?? (canCrossSlots ? undefined : saved('slower')));
     const slower = canCrossSlots ? useOf(saved('slower')) : null;
     const [losesAtomicity, unrecorded] = [useOf(saved('loses-atomicity')), saved('unrecorded')];
-    const entries = this.document.value.filter((entry) => entry.db === db);
-    const peaks = savedPeaks(entries, this.#clock.wallMs());
     const mildest = slower ? 'slower' : losesAtomicity ? 'loses-atomicity' : 'safe';
     return {
       verdict: fails ? 'fails' : unrecorded ? 'unknown' : mildest,
       fails,
-      slower: slower && { ...slower, ...peaks },
+      slower,
       losesAtomicity,
       unrecordedBeforeMs: unrecorded?.atMs ?? null,
       commands: USAGE_KINDS.flatMap((kind) => this.#commandsOf(db, kind)),
@@ -111,28 +100,7 @@ export class MultiSlotUsageRecord {
 
   note(db: number, kind: MultiSlotUsageKind, use: MultiSlotUse): void {
     const tally = (this.#tallies[kind][db] ??= new UsageTally(() => this.#clock.wallMs()));
-    if (kind === 'slower') (this.#peaks[db] ??= new UsagePeakTally()).addUse(this.#clock.wallMs());
     this.#saveSoon(tally.add(use));
-  }
-
-  /** The number of `slower` uses that the latest one stands for, or 0 if it need not be measured. */
-  sampleWeight(db: number): number {
-    return this.#peaks[db]?.sampleWeight ?? 1;
-  }
-
-  /** Reports a key of a `slower` use, once for each use. `id` is the result of `keyIdOf`. */
-  noteKey(db: number, key: KeyBytes, id: number, weight: number): void {
-    this.#saveSoon((this.#peaks[db] ??= new UsagePeakTally()).addKey(key, id, weight));
-  }
-
-  /** Whether the size of the database's `slower` uses can still decide about its automatic sharding. */
-  needsSizes(db: number): boolean {
-    return this.#peaks[db]?.isWithinMaximum ?? true;
-  }
-
-  /** Reports the size that a `slower` use has reached. */
-  noteSize(db: number, keys: number, bytes: number): void {
-    this.#saveSoon((this.#peaks[db] ??= new UsagePeakTally()).addSize(keys, bytes));
   }
 
   /** Records that the database receives data from another store, where programs may have used it in any way. */
@@ -163,13 +131,7 @@ export class MultiSlotUsageRecord {
     const entries = USAGE_KINDS.flatMap((kind) =>
       this.#tallies[kind].flatMap((tally, db) => this.#entriesOf(db, this.#effectOf(db, kind), tally?.take() ?? [])),
     );
-    const peaks = this.#peaks.flatMap((tally, db) => {
-      const taken = tally?.take();
-      if (taken === undefined || this.#effectOf(db, 'slower') !== 'slower') return [];
-      const [wallMs, clearedMs] = [this.#clock.wallMs(), this.#find(db, 'cleared')?.atMs ?? 0];
-      return dailyPeakEntries(taken, { db, kind: 'slower', atMs: wallMs, example: '' }, clearedMs);
-    });
-    return this.document.add([...entries, ...peaks]);
+    return this.document.add(entries);
   }
 
   #effectOf(db: number, kind: MultiSlotUsageKind): MultiSlotUsageKind {
@@ -225,7 +187,7 @@ export class MultiSlotUsageRecord {
     for (const { db, kind, atMs } of this.document.value) {
       if (kind !== 'cleared' || previous.some((old) => old.db === db && old.kind === kind && old.atMs === atMs))
         continue;
-      for (const tallies of [...Object.values(this.#tallies), this.#peaks]) tallies[db] = undefined;
+      for (const tallies of Object.values(this.#tallies)) tallies[db] = undefined;
     }
   }
 }
@@ -234,21 +196,18 @@ function useOf(entry: MultiSlotUsageEntry | undefined): MultiSlotCommandExample 
   return entry === undefined ? null : { atMs: entry.atMs, example: entry.example };
 }
 
-/** Returns the verdict if it rules out automatic sharding. `slower` does so only for contended or large uses. */
-export function obstacleToSharding(use: DatabaseMultiSlotUsage): 'fails' | 'unknown' | 'slower' | undefined {
-  const { verdict, slower } = use;
-  if (verdict === 'fails' || verdict === 'unknown') return verdict;
-  return slower && slower.exceeded.length > 0 ? 'slower' : undefined;
+/** Returns the verdict if it keeps a policy from sharding the database. Only an operator can accept that risk. */
+export function obstacleToSharding({ verdict }: DatabaseMultiSlotUsage): 'fails' | 'unknown' | undefined {
+  return verdict === 'fails' || verdict === 'unknown' ? verdict : undefined;
 }
 
 /** Removes keys and their prefixes, for a user who may not read all keys of the database. */
 export function usageWithoutKeys(use: DatabaseMultiSlotUsage): DatabaseMultiSlotUsage {
   const { fails, slower = null, losesAtomicity, commands = [] } = use;
-  const busiestKey = slower?.busiestKey && { ...slower.busiestKey, prefix: '' };
   return {
     ...use,
     fails: fails && { ...fails, example: '' },
-    slower: slower && { ...slower, example: '', ...(busiestKey && { busiestKey }) },
+    slower: slower && { ...slower, example: '' },
     losesAtomicity: losesAtomicity && { ...losesAtomicity, example: '' },
     commands: commands.map((command) => ({ ...command, keyPrefixes: [] })),
   };

@@ -5,7 +5,6 @@ import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import fc from 'fast-check';
 import {
-  DAY_MS,
   decodeMultiSlotUsageEntries,
   encodeMultiSlotUsageEntries,
   MAX_GROUPS,
@@ -37,27 +36,7 @@ const groupEntries = fc.array(
   { maxLength: MAX_GROUPS, size: 'max' },
 );
 
-const figureEntries = fc.array(
-  fc.record<MultiSlotUsageEntry>({
-    db: fc.constant(0),
-    kind: fc.constantFrom('most-uses', 'last-minute'),
-    atMs: fc.nat(5),
-    example: fc.constant(''),
-    figures: fc.array(fc.nat(12), { minLength: 1, maxLength: 2 }),
-  }),
-);
-
-const dailyEntries = fc.array(
-  fc.record<MultiSlotUsageEntry>({
-    db: fc.constant(0),
-    kind: fc.constant('day-locks'),
-    atMs: fc.nat(24).map((halfDays) => (halfDays * DAY_MS) / 2),
-    example: fc.constantFrom('', ' ', '1', 'a b:*'),
-    figures: fc.tuple(fc.nat(12)),
-  }),
-);
-
-const entries = fc.tuple(mainEntries, groupEntries, figureEntries, dailyEntries).map((both) => both.flat());
+const entries = fc.tuple(mainEntries, groupEntries).map((both) => both.flat());
 
 const VERSION_3 = readFileSync(new URL('../fixtures/uses-3', import.meta.url), 'latin1');
 
@@ -101,22 +80,14 @@ test('a version 1 usage document is decoded, and any changed or missing byte is 
   }
 });
 
-test('a version 2 usage document is decoded with its counts', () => {
-  const decoded = decodeMultiSlotUsageEntries(asciiBytes(VERSION_2));
-  assert.deepEqual([decoded[0]?.figures, decoded[1]?.figures], [[28_928_160, 12], [12]]);
-  assert.deepEqual(decoded[3]?.group, { command: 'RENAME', keyPrefixes: ['a:*', 'b'], count: 12 });
-  assert.equal(latin1Text(encodeMultiSlotUsageEntries(decoded)), VERSION_2);
+test('a version 2 usage document is decoded with its counts, and without its statistics', () => {
+  const use = { db: 0, kind: 'slower', atMs: 1_735_689_600_250 };
+  assert.deepEqual(decodeMultiSlotUsageEntries(asciiBytes(VERSION_2)), [
+    { ...use, example: "RENAME with keys 'a:1' and 'b'" },
+    { ...use, example: '', group: { command: 'RENAME', keyPrefixes: ['a:*', 'b'], count: 12 } },
+  ]);
 });
 
-test('a version 3 usage document is decoded with a peak for each day', () => {
-  const decoded = mergeMultiSlotUsageEntries(decodeMultiSlotUsageEntries(asciiBytes(VERSION_3)));
-  assert.deepEqual([decoded[0]?.figures, decoded[0]?.example], [[7], '12 a:*']);
-  assert.equal(latin1Text(encodeMultiSlotUsageEntries(decoded)), VERSION_3);
-});
-
-test('a merge keeps the highest peak since the last clearing', () => {
-  const peak = (atMs: number, value: number) =>
-    ({ db: 0, kind: 'most-keys', atMs, example: '', figures: [value] }) as const;
-  assert.deepEqual(mergeMultiSlotUsageEntries([peak(1, 10), peak(1, 9)]), [peak(1, 10)]);
-  assert.deepEqual(mergeMultiSlotUsageEntries([peak(1, 10), peak(7, 2)]), [peak(7, 2)]);
+test('a version 3 usage document is decoded without its daily peaks', () => {
+  assert.deepEqual(decodeMultiSlotUsageEntries(asciiBytes(VERSION_3)), []);
 });

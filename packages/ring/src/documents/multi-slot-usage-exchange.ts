@@ -1,6 +1,7 @@
 /** Keeps a member's record of database uses (`multi-slot-usage-record.ts`) in sync with those of the other members. */
 import { runInBackground } from '@torc/storage/background-errors';
 import type { MultiSlotUsageRecord } from '@torc/node/usage/multi-slot-usage-record';
+import { withoutObsoleteUsageEntries } from '@torc/node/usage/usage-document';
 import { exchangeInRing, type SharedDocumentExchange } from './shared-document-exchange.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 
@@ -14,7 +15,7 @@ export class MultiSlotUsageExchange {
 
   constructor(deps: Deps, record: MultiSlotUsageRecord) {
     this.#deps = deps;
-    this.#exchange = exchangeInRing(deps, record.document);
+    this.#exchange = exchangeInRing(deps, record.document, withoutObsoleteUsageEntries);
     record.onChange = () => this.#spreadSoon();
   }
 

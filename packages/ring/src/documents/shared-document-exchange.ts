@@ -74,6 +74,8 @@ export interface SharedDocumentExchangeDeps {
   readonly others: () => readonly number[];
   readonly votes: () => RingVotes;
   readonly replica: SharedDocumentReplica;
+  /** Removes the parts that only an earlier release keeps. The exchange with such a peer would otherwise never end. */
+  readonly withoutObsoleteParts?: ((document: Uint8Array) => Uint8Array) | undefined;
   /** A planted bug. */
   readonly hidesPending?: boolean;
 }
@@ -82,11 +84,12 @@ export interface SharedDocumentExchangeDeps {
 export function exchangeInRing(
   deps: PickNodeDependencies<'clock' | 'engine' | 'peers' | 'probe' | 'ring'>,
   replica: SharedDocumentReplica,
+  withoutObsoleteParts?: SharedDocumentExchangeDeps['withoutObsoleteParts'],
 ): SharedDocumentExchange {
   const { clock, engine, peers, probe, ring } = deps;
   const members = { actor: ring.actor, others: () => ring.others, votes: ringVoteCounter(deps) };
   const hidesPending = probe.planted('settings-never-pending');
-  return new SharedDocumentExchange({ clock, engine, peers, replica, hidesPending, ...members });
+  return new SharedDocumentExchange({ clock, engine, peers, replica, withoutObsoleteParts, hidesPending, ...members });
 }
 
 export class SharedDocumentExchange {
@@ -224,9 +227,15 @@ export class SharedDocumentExchange {
     const problem = await this.#take(from, document);
     if (problem !== undefined)
       return refusalReply(problem instanceof DiskError ? 'disk-full' : 'bad-message', problem.message);
-    const bytes = this.#deps.replica.bytes;
     const kind = this.#protocol.reply;
-    return isSameEncoding(bytes, document) ? { kind } : { kind, document: bytes };
+    return this.#isSame(document) ? { kind } : { kind, document: this.#deps.replica.bytes };
+  }
+
+  /** Whether a peer's valid document equals this node's. */
+  #isSame(document: Uint8Array): boolean {
+    const { replica, withoutObsoleteParts } = this.#deps;
+    if (isSameEncoding(replica.bytes, document)) return true;
+    return withoutObsoleteParts !== undefined && isSameEncoding(replica.bytes, withoutObsoleteParts(document));
   }
 
   /** Whether the peer is connected, and stores the document. */
@@ -283,7 +292,7 @@ export class SharedDocumentExchange {
     try {
       await replica.merge(document);
       // A peer with a full disk also sends changes that it has not stored, so only its reply ends a failure.
-      if (isSameEncoding(replica.bytes, document) && !this.#failed.has(from)) this.#confirmed.set(from, replica.bytes);
+      if (this.#isSame(document) && !this.#failed.has(from)) this.#confirmed.set(from, replica.bytes);
       this.#saveIfAllConfirmed();
       return undefined;
     } catch (error) {

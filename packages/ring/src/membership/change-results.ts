@@ -86,6 +86,12 @@ export interface MembershipChangeOptions {
   readonly refusalIn?: (topology: Topology) => RefusedTopologyChange | undefined;
   /** Rejects the removal of an unreachable member, whose hints only an operator may give up. */
   readonly requiresReachable?: boolean;
+  /** The databases that an addition shards. */
+  readonly shards?: readonly number[] | undefined;
+  /** Shards those even if they have run commands that would then fail. */
+  readonly forcesSharding?: boolean | undefined;
+  /** The databases that an addition shards only if the ring gets more members than replicas, and if that is safe. */
+  readonly mayShard?: readonly number[] | undefined;
 }
 
 /** Runs `work`, and converts a `TopologyError` into a `RefusedTopologyChange` result. */

@@ -19,7 +19,7 @@ import {
 } from '@torc/cluster/topology/edits';
 import { changeReplicas } from '@torc/cluster/topology/replica-edits';
 import { DEFAULT_REPLICAS, type ReplicationFactor } from '@torc/cluster/topology/replication-factor';
-import { SHARD_ON_GROWTH_LABEL } from '@torc/cluster/layout/shard-on-growth';
+import { GROWTH_LABEL } from '@torc/cluster/layout/growth-label';
 import { DEFAULT_PLACEMENT_CLASS, type Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_BUCKETS, type Bucket } from '@torc/node/bucket';
 import { isDefaultReplicationFactor } from './initial-replicas.ts';
@@ -52,8 +52,8 @@ export interface FirstTopologyOptions {
   readonly replicas?: ReplicationFactor | undefined;
   /** The numbers of the unsharded databases. If there are any, earlier releases cannot read the topology. */
   readonly unsharded?: readonly number[];
-  /** Whether database 0, which must be among `unsharded`, is sharded when the ring grows. */
-  readonly shardsOnGrowth?: boolean;
+  /** Whether to write `GROWTH_LABEL`. Database 0 must then be among `unsharded`. */
+  readonly hasGrowthLabel?: boolean;
   /** Whether all members are known to run this release, so that the ring can store collections from the start. */
   readonly isOneRelease?: boolean;
 }
@@ -71,7 +71,7 @@ export function firstTopology(
     partitionBits = PARTITION_BITS,
     replicas = DEFAULT_REPLICAS,
     unsharded = [],
-    shardsOnGrowth = false,
+    hasGrowthLabel = false,
     isOneRelease = false,
   }: FirstTopologyOptions = {},
 ): Topology {
@@ -102,7 +102,7 @@ export function firstTopology(
   if (unsharded.length === 0 && isDefault) return topology;
   const addressed = topology.members.map((member) => ({ ...member, ...members.find(({ id }) => id === member.id) }));
   if (unsharded.length === 0) return { ...withTargetPlacement(topology), members: addressed, allowsCollections: true };
-  const labelled = shardsOnGrowth && { labels: [SHARD_ON_GROWTH_LABEL] };
+  const labelled = hasGrowthLabel && { labels: [GROWTH_LABEL] };
   return withShardingLayout(
     { ...withUnshardedPlacementClass(topology), members: addressed, ...labelled },
     unsharded,

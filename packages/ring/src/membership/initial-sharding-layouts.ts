@@ -1,8 +1,8 @@
 /**
- * Decides the layouts of a new ring. Every database starts unsharded, except those with siblings. Database 0 is sharded
- * once the ring has more members than replicas.
+ * Decides the layouts of a new ring. Every database starts unsharded, except those with siblings. Database 0 starts
+ * sharded if the ring has more founders than replicas.
  */
-import { AUTO_SHARDED_DATABASE, hasMoreMembersThanReplicas } from '@torc/cluster/layout/shard-on-growth';
+import { hasMoreMembersThanReplicas } from '@torc/cluster/topology/replication-factor';
 import { type Bucket, DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { DEFAULT_REPLICAS, type ReplicationFactor } from './initial-replicas.ts';
 
@@ -21,8 +21,8 @@ export interface NewRingChoices extends OperatorPinnedShardingLayouts {
 export interface InitialShardingLayouts {
   /** In ascending order. */
   readonly unsharded: readonly number[];
-  /** Whether database 0 is unsharded only until the ring grows. */
-  readonly shardsOnGrowth: boolean;
+  /** Whether database 0 is unsharded by default. That is part of the cluster id and the first topology. */
+  readonly hasGrowthLabel: boolean;
 }
 
 export function initialShardingLayouts(
@@ -30,13 +30,11 @@ export function initialShardingLayouts(
   members: readonly { readonly dc: string }[],
   buckets: readonly Bucket[] = DEFAULT_BUCKETS,
 ): InitialShardingLayouts {
-  if (unsharded !== undefined) return { unsharded, shardsOnGrowth: false };
+  if (unsharded !== undefined) return { unsharded, hasGrowthLabel: false };
   const isSharded = ({ db, conflict }: Bucket): boolean =>
-    sharded.includes(db) ||
-    conflict === 'siblings' ||
-    (db === AUTO_SHARDED_DATABASE && hasMoreMembersThanReplicas(members, replicas));
+    sharded.includes(db) || conflict === 'siblings' || (db === 0 && hasMoreMembersThanReplicas(members, replicas));
   const rest = buckets.filter((bucket) => !isSharded(bucket)).map(({ db }) => db);
-  return { unsharded: rest, shardsOnGrowth: rest.includes(AUTO_SHARDED_DATABASE) };
+  return { unsharded: rest, hasGrowthLabel: rest.includes(0) };
 }
 
 /** Returns the reason why these pins contradict each other, if they do. */

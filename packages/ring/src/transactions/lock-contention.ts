@@ -4,11 +4,12 @@
  */
 import { ByteRange } from '@torc/base/byte-range';
 import { latin1Bytes } from '@torc/base/bytes';
-import { BusiestKey, MINUTE_MS } from '@torc/node/usage/busiest-key';
-import { MAX_KEY_UTILIZATION } from '@torc/node/usage/hot-key-capacity';
+import { BusiestKey } from './busiest-key.ts';
 
-/** Twice the threshold for automatic sharding, so that the same load causes no warning once it is sharded. */
-const CONTENDED_MS = 2 * MAX_KEY_UTILIZATION * MINUTE_MS;
+const MINUTE_MS = 60_000;
+
+/** A key that is locked for more of a minute has little room for bursts. */
+const CONTENDED_MS = MINUTE_MS / 4;
 
 /** A lock counts for at most this long, so that a few large commands or a failover do not look like contention. */
 const MAX_COUNTED_MS = CONTENDED_MS / 30;

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { decodeTopology, encodeTopology } from '@torc/cluster/topology/codec';
-import { isShardOnGrowthEnabled } from '@torc/cluster/layout/shard-on-growth';
+import { hasGrowthLabel } from '@torc/cluster/layout/growth-label';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { initialShardingLayouts, pinnedShardingLayoutConflict } from '@torc/ring/membership/initial-sharding-layouts';
 import { firstTopology } from '@torc/ring/membership/first-topology';
@@ -13,8 +13,8 @@ const without = (...dbs: number[]): number[] => ALL.filter((db) => !dbs.includes
 
 test('every database starts unsharded, except database 0 in a ring with more members than replicas', () => {
   for (const count of [1, 2, 3])
-    assert.deepEqual(initialShardingLayouts({}, membersOf(count)), { unsharded: ALL, shardsOnGrowth: true });
-  assert.deepEqual(initialShardingLayouts({}, membersOf(4)), { unsharded: without(0), shardsOnGrowth: false });
+    assert.deepEqual(initialShardingLayouts({}, membersOf(count)), { unsharded: ALL, hasGrowthLabel: true });
+  assert.deepEqual(initialShardingLayouts({}, membersOf(4)), { unsharded: without(0), hasGrowthLabel: false });
 });
 
 test('a database that keeps concurrent values (siblings) starts sharded', () => {
@@ -25,20 +25,20 @@ test('a database that keeps concurrent values (siblings) starts sharded', () => 
 test('listing some databases as sharded leaves the others with their default layout', () => {
   assert.deepEqual(initialShardingLayouts({ sharded: [5] }, membersOf(3)), {
     unsharded: without(5),
-    shardsOnGrowth: true,
+    hasGrowthLabel: true,
   });
   assert.deepEqual(initialShardingLayouts({ sharded: [0] }, membersOf(3)), {
     unsharded: without(0),
-    shardsOnGrowth: false,
+    hasGrowthLabel: false,
   });
 });
 
-test('an explicit list of unsharded databases overrides the defaults, and disables automatic sharding', () => {
+test('an explicit list of unsharded databases overrides the defaults', () => {
   assert.deepEqual(initialShardingLayouts({ unsharded: [0, 3] }, membersOf(5)), {
     unsharded: [0, 3],
-    shardsOnGrowth: false,
+    hasGrowthLabel: false,
   });
-  assert.deepEqual(initialShardingLayouts({ unsharded: [] }, membersOf(3)), { unsharded: [], shardsOnGrowth: false });
+  assert.deepEqual(initialShardingLayouts({ unsharded: [] }, membersOf(3)), { unsharded: [], hasGrowthLabel: false });
 });
 
 test('listing a database as both sharded and unsharded is reported as a conflict', () => {
@@ -49,7 +49,7 @@ test('listing a database as both sharded and unsharded is reported as a conflict
   assert.equal(pinnedShardingLayoutConflict({ sharded: [1], unsharded: [2] }), undefined);
 });
 
-test('the initial topology records whether database 0 is sharded automatically when the ring grows', () => {
+test('the initial topology of a default ring has the label that earlier releases compute', () => {
   const members = ['a', 'b', 'c'].map((id) => ({ id, host: id, rack: 'r', dc: 'd', weight: 1 }));
   for (const [pins, expected] of [
     [{}, true],
@@ -58,6 +58,6 @@ test('the initial topology records whether database 0 is sharded automatically w
     const topology = decodeTopology(
       encodeTopology(firstTopology('id', members, initialShardingLayouts(pins, members))),
     );
-    assert.deepEqual([unshardedDatabases(topology), isShardOnGrowthEnabled(topology)], [ALL, expected]);
+    assert.deepEqual([unshardedDatabases(topology), hasGrowthLabel(topology, 0)], [ALL, expected]);
   }
 });

@@ -23,8 +23,14 @@ import type { PeerListEntry } from '../settings/peer-list.ts';
 import type { JoinCandidate, SupportedPeerFeatures } from './peer-requests.ts';
 
 export type MembershipChangeCommand =
-  /** `pins` sets the layouts and the replication factor. It is allowed only when a standalone node becomes a ring. */
-  | { readonly kind: 'add'; readonly at: readonly MemberAddress[]; readonly pins?: NewRingChoices }
+  | {
+      readonly kind: 'add';
+      readonly at: readonly MemberAddress[];
+      /** Except for `sharded`, these are allowed only when a standalone node becomes a ring. */
+      readonly pins?: NewRingChoices;
+      /** See `MembershipChangeOptions`. */
+      readonly forcesSharding?: boolean;
+    }
   | { readonly kind: 'replace'; readonly node: string; readonly at: MemberAddress }
   | Exclude<MemberChangeRequest, { readonly kind: 'add' | 'replace' }>;
 

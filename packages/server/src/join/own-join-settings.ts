@@ -12,6 +12,8 @@ export interface JoinSettingsSource extends UserSettings, NodeRuntimeOptions {
   readonly autoscale?: AutoscaleSettings;
   readonly replicas?: ReplicationFactor | undefined;
   readonly zone?: string | undefined;
+  /** The databases that may be sharded when this node is added to a ring. */
+  readonly mayShard?: readonly number[];
 }
 
 export function joinSettingsOf(options: JoinSettingsSource): JoinSettings {
@@ -27,6 +29,7 @@ export function joinSettingsOf(options: JoinSettingsSource): JoinSettings {
     autoscale: options.autoscale && 'yes',
     replicas: options.replicas && formatReplicationFactor(options.replicas),
     zone: options.zone,
+    'may-shard': options.mayShard?.join() || undefined,
     'read-level': levels.read?.toString(),
     'write-level': levels.write?.toString(),
   };

@@ -39,7 +39,7 @@ import {
 import { addressText } from '../settings/node-address.ts';
 import { type PeerListEntry, MAX_MEMBERS } from '../settings/peer-list.ts';
 import type { JoinCandidate, JoinerDescription } from './peer-requests.ts';
-import { joinSettingNotes, type RingSettingsSource } from './setting-differences.ts';
+import { joinSettingNotes, type RingSettingsSource, shardableDatabasesOf } from './setting-differences.ts';
 import type { MemberAddressExchange } from './address-exchange.ts';
 import { allMembersHaveAddresses, toJoiningNode } from './topology-members.ts';
 
@@ -63,7 +63,7 @@ interface ResolvedChange {
 const ALREADY_RING: RefusedTopologyChange = {
   refused: 'invalid',
   message:
-    '--replicas, --sharded and --unsharded apply only when a standalone node becomes a ring: use torc replicas, torc db shard or torc db unshard instead',
+    '--replicas and --unsharded apply only when a standalone node becomes a ring: use torc replicas, --sharded or torc db unshard instead',
 };
 
 export class RingMembershipHandler implements MembershipChangeHandler {
@@ -150,7 +150,7 @@ export class RingMembershipHandler implements MembershipChangeHandler {
 
   async #resolve(order: MembershipChangeCommand): Promise<ResolvedChange | RefusedTopologyChange> {
     if (!('at' in order)) return { request: order, options: { addresses: this.#addresses() } };
-    if (order.kind === 'add' && order.pins !== undefined) return ALREADY_RING;
+    if (order.kind === 'add' && (order.pins?.replicas ?? order.pins?.unsharded) !== undefined) return ALREADY_RING;
     const addresses = order.kind === 'add' ? order.at : [order.at];
     const joiners =
       this.#addressConflict(addresses) ?? (await fetchJoinCandidatesOrRefusal(this.#deps.dialer, addresses));
@@ -160,7 +160,10 @@ export class RingMembershipHandler implements MembershipChangeHandler {
     const request: MemberChangeRequest =
       order.kind === 'add' ? addition : { kind: 'replace', node: order.node, by: addition.node };
     const refusal = this.#refusalIfIncompatible(joiners) ?? this.#addressConflict(members);
-    return refusal ?? { request, options: this.#joinOptions(joiners, order.kind === 'add' ? undefined : order.node) };
+    if (refusal !== undefined) return refusal;
+    if (order.kind === 'replace') return { request, options: this.#joinOptions(joiners, order.node) };
+    const sharding = { shards: order.pins?.sharded, forcesSharding: order.forcesSharding };
+    return { request, options: { ...this.#joinOptions(joiners), ...sharding } };
   }
 
   #joinOptions(joiners: readonly JoinCandidate[], replaced?: string): MembershipChangeOptions {
@@ -176,6 +179,7 @@ export class RingMembershipHandler implements MembershipChangeHandler {
       addresses: this.#addresses(),
       joiners: new Map(details),
       notes: soleFounders.map((founder) => soleFounderNote(founder.node)),
+      mayShard: joiners.flatMap(({ settings: own = {} }) => shardableDatabasesOf(own)),
       refusalIn: (topology) => this.#refusalIfIncompatible(joiners, topology),
     };
   }

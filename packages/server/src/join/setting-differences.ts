@@ -1,5 +1,6 @@
 /** Compares the settings of a joining node with those of the ring, for the plan of `torc add` and for the logs. */
 import { DEFAULT_USER } from '@torc/commands/acl/user';
+import { parseDatabaseNumbers } from '@torc/commands/admin/ring/database-list';
 import { memberOf } from '@torc/control/member';
 import type { TorcNode } from '@torc/node/node';
 import { eventClassesText } from '@torc/node/pubsub/keyspace-events';
@@ -22,6 +23,7 @@ const NAMES = [
   'zone',
   'read-level',
   'write-level',
+  'may-shard',
 ] as const;
 
 /** The settings that a joining node reports to the ring. `requirepass` and `users` are digests. */
@@ -37,6 +39,12 @@ export interface RingSettingsSource {
 export function parseJoinSettings(fields: Readonly<Record<string, unknown>>): JoinSettings {
   const isValid = (value: unknown): boolean => typeof value === 'string' && /^[!-~]{0,64}$/.test(value);
   return Object.fromEntries(NAMES.filter((name) => isValid(fields[name])).map((name) => [name, fields[name]]));
+}
+
+/** The databases that the addition of a node with these settings may shard. A malformed list permits nothing. */
+export function shardableDatabasesOf({ 'may-shard': list = 'none' }: JoinSettings): number[] {
+  const databases = parseDatabaseNumbers(list);
+  return typeof databases === 'string' ? [] : databases;
 }
 
 /** Describes each difference between the settings of the node `name` and those of the ring, and its effect. */

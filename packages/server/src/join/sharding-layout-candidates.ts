@@ -16,8 +16,8 @@ const TIMEOUT_MS = 1000;
 
 /** The layouts that `npm start` and the deployment files of 0.2 chose, and the default before 0.3. */
 export const LEGACY_SHARDING_LAYOUTS: readonly InitialShardingLayouts[] = [
-  { unsharded: parseDatabaseList('1-15'), shardsOnGrowth: false },
-  { unsharded: [], shardsOnGrowth: false },
+  { unsharded: parseDatabaseList('1-15'), hasGrowthLabel: false },
+  { unsharded: [], hasGrowthLabel: false },
 ];
 
 export interface ShardingLayoutCandidate {

@@ -1,10 +1,12 @@
 /**
  * Handles membership changes on a standalone node. The node converts itself into a one-member ring when another node is
- * first added. The conversion is irreversible, so the request is fully validated beforehand.
+ * first added. The conversion is irreversible, so the request is fully validated beforehand. It leaves every database
+ * unsharded: sharding is part of the addition, and does not happen if that fails.
  */
 import type { MemberAddress } from '@torc/base/address';
 import { withDurationEstimate, type ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
 import { wasMember } from '@torc/ring/replication/replica-store/state-records';
+import { layoutNotesOf } from '@torc/control/layout/addition-sharding';
 import { planAddingNodesToStandalone } from '@torc/control/moves/first-addition';
 import type {
   MemberChangePlan,
@@ -12,11 +14,7 @@ import type {
   StartedMembershipChange,
 } from '@torc/ring/membership/change-results';
 import { multiSlotUsageWarnings } from '@torc/node/usage/multi-slot-usage-warnings';
-import {
-  type InitialShardingLayouts,
-  initialShardingLayouts,
-  type NewRingChoices,
-} from '@torc/ring/membership/initial-sharding-layouts';
+import type { NewRingChoices } from '@torc/ring/membership/initial-sharding-layouts';
 import { DEFAULT_PARTITION_COUNT, UNSHARDED_PARTITION_COUNT } from '@torc/ring/membership/first-topology';
 import type { TorcNode } from '@torc/node/node';
 import {
@@ -43,7 +41,10 @@ import type { JoinCandidate } from './peer-requests.ts';
 import { joinSettingNotes, replicaDifferences, type RingSettingsSource } from './setting-differences.ts';
 import { toJoiningNode } from './topology-members.ts';
 
-interface NewRing extends InitialShardingLayouts {
+const PARTITION_COUNT = DEFAULT_PARTITION_COUNT + UNSHARDED_PARTITION_COUNT;
+
+interface NewRing {
+  readonly unsharded: readonly number[];
   readonly replicas: ReplicationFactor;
 }
 
@@ -52,11 +53,8 @@ interface CheckedAddition {
   /** This node's name as a member, and the size of its data. */
   readonly name: string;
   readonly bytes: number;
-  /** Assumes that all databases are sharded. */
   readonly plan: MemberChangePlan;
   readonly ring: NewRing;
-  /** Whether the addition shards database 0 if that is safe. */
-  readonly mayShard: boolean;
 }
 
 export interface StandaloneMembershipHandlerDeps extends RingSettingsSource {
@@ -95,10 +93,9 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     if ('refused' in checked) return checked;
     const { name, joiners, bytes, plan, ring } = checked;
     const added = joiners.map(({ member }) => member);
-    const { unsharded } = ring;
-    const copiesAll = plan.members.every(({ replicasAfter }) => replicasAfter === DEFAULT_PARTITION_COUNT);
+    const copiesAll = plan.members.every(({ replicasAfter }) => replicasAfter === PARTITION_COUNT);
     const warnings = [
-      ...conversionWarnings(this.#deps.node, checked),
+      ...conversionWarnings(this.#deps.node, plan.shards ?? []),
       ...replicasWarnings(ring.replicas, plan),
       ...joiners.flatMap(({ member, settings = {} }) => [
         ...replicaDifferences(member.node, settings, ring.replicas),
@@ -107,8 +104,9 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
       ]),
       soleFounderNote(name),
     ];
-    if (!copiesAll) return withDurationEstimate({ ...plan, epoch: 0, warnings }, []);
-    const replicas = DEFAULT_PARTITION_COUNT + (unsharded.length === 0 ? 0 : UNSHARDED_PARTITION_COUNT);
+    const layouts = { shards: plan.shards ?? [], warnings: [...layoutNotesOf(plan), ...warnings] };
+    if (!copiesAll) return withDurationEstimate({ ...plan, epoch: 0, ...layouts }, []);
+    const replicas = PARTITION_COUNT;
     const after = { replicasAfter: replicas, bytesAfter: bytes };
     const members = [
       { node: name, replicasBefore: replicas, bytesBefore: bytes, ...after, freeBytes: this.#deps.freeBytes() },
@@ -123,15 +121,17 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     const transfers = added.map(({ node }) => ({ from: name, to: node, replicas, bytes }));
     const totals = { replicas: added.length * replicas, bytes: added.length * bytes };
     const state = { imbalanceBefore: 0, imbalanceAfter: 0, isDead: false, isFullyReplicated: false };
-    return withDurationEstimate({ epoch: 0, ...totals, transfers, members, violations: [], warnings, ...state }, []);
+    return withDurationEstimate({ epoch: 0, ...totals, transfers, members, violations: [], ...layouts, ...state }, []);
   }
 
   async apply(order: MembershipChangeCommand): Promise<StartedMembershipChange | RefusedTopologyChange> {
     if (order.kind !== 'add') return STANDALONE_REFUSAL;
     const ring = await this.#ringFor(order.at, order.pins);
     if ('refused' in ring) return ring;
+    const pins = { sharded: this.#databasesToShard(order.pins) };
     for (let attempt = 1; ; attempt += 1) {
-      const outcome = await ring.apply({ kind: 'add', at: order.at });
+      // The plan has warned of the commands that would fail, and it is too late to refuse the conversion.
+      const outcome = await ring.apply({ kind: 'add', at: order.at, pins, forcesSharding: true });
       if (!('refused' in outcome)) return outcome;
       if (outcome.refused === 'unavailable' && attempt < MAX_ATTEMPTS) continue;
       return {
@@ -176,10 +176,7 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     const name = own.node;
     const joiners = await fetchJoinCandidatesOrRefusal(new PeerDialer(name, credentials), at);
     if ('refused' in joiners) return joiners;
-    const layoutsOf = (...members: PeerListEntry[]): InitialShardingLayouts =>
-      initialShardingLayouts({ ...pins, replicas }, members, node.buckets);
-    const ring = { ...layoutsOf(own), replicas };
-    const mayShard = ring.shardsOnGrowth && !layoutsOf(own, ...joiners.map(({ member }) => member)).shardsOnGrowth;
+    const ring = { unsharded: node.buckets.map(({ db }) => db), replicas };
     for (const joiner of joiners) {
       const refusal =
         joinRefusalIfIncompatible(joiner.member.node, joiner) ??
@@ -191,8 +188,14 @@ export class StandaloneMembershipHandler implements MembershipChangeHandler {
     const bytes = tableBytes + memtableUsedBytes;
     const founder = { ...toJoiningNode(own), storedBytes: bytes, freeBytes: this.#deps.freeBytes() };
     const added = joiners.map(({ member, freeBytes }) => ({ ...toJoiningNode(member), freeBytes }));
-    const plan = await planAddingNodesToStandalone(founder, added, replicas);
-    return 'refused' in plan ? plan : { joiners, name, bytes, plan, ring, mayShard };
+    const shards = this.#databasesToShard(pins);
+    const plan = await planAddingNodesToStandalone(node, { founder, joiners: added, replicas, shards });
+    return 'refused' in plan ? plan : { joiners, name, bytes, plan, ring };
+  }
+
+  #databasesToShard({ sharded = [], unsharded }: NewRingChoices = {}): number[] {
+    const all = this.#deps.node.buckets.map(({ db }) => db);
+    return all.filter((db) => (unsharded === undefined ? sharded.includes(db) : !unsharded.includes(db)));
   }
 }
 
@@ -213,18 +216,15 @@ function joinerRefusal(own: PeerListEntry, { member }: JoinCandidate): RefusedTo
 }
 
 /** Tells the operator what changes for clients when this standalone node becomes a ring. */
-function conversionWarnings(node: TorcNode, { ring: { unsharded }, mayShard }: CheckedAddition): string[] {
-  const sharded = node.buckets.map(({ db }) => db).filter((db) => !unsharded.includes(db));
+function conversionWarnings(node: TorcNode, sharded: readonly number[]): string[] {
+  const unsharded = node.buckets.map(({ db }) => db).filter((db) => !sharded.includes(db));
   const affected = sharded.filter((db) => node.uses.of(db).fails !== null);
   const layouts =
     sharded.length === 0
       ? 'Every database stays unsharded, so a transaction or script may use any keys of one database'
-      : `Unsharded databases: ${databaseListText(unsharded)}. Sharded databases: ${databaseListText(sharded)}; in these, atomic commands are slower if their keys are in several slots`;
-  const exception = mayShard
-    ? '. The exception is database 0: this addition shards it if that is safe, unless you list it in --unsharded'
-    : '';
+      : `Unsharded databases: ${databaseListText(unsharded)}. Sharded databases: ${databaseListText(sharded)}`;
   return [
-    `the node permanently becomes a ring member. ${layouts}${exception}`,
+    `the node permanently becomes a ring member. ${layouts}`,
     'a ring has no SWAPDB, and a MOVE, COPY, transaction or script that spans two databases is slower',
     ...multiSlotUsageWarnings(new Map(sharded.map((db) => [db, node.uses.of(db)])), node.wallMs()),
     ...(affected.length === 0 ? [] : [`to keep these commands working, do not shard ${databaseListText(affected)}`]),
@@ -232,7 +232,7 @@ function conversionWarnings(node: TorcNode, { ring: { unsharded }, mayShard }: C
 }
 
 function replicasWarnings(replicas: ReplicationFactor, { members }: MemberChangePlan): string[] {
-  const copies = members.reduce((sum, { replicasAfter }) => sum + replicasAfter, 0) / DEFAULT_PARTITION_COUNT;
+  const copies = members.reduce((sum, { replicasAfter }) => sum + replicasAfter, 0) / PARTITION_COUNT;
   if (copies > 2) return [];
   if (copies < 2) return ['each key will have only one replica, and is lost with the disk that holds it'];
   if (members.length > 2) return ['each key will have only two replicas, and needs both for a majority'];

@@ -91,14 +91,14 @@ export function membershipFromPeerList(
     partitions,
     replicas = DEFAULT_REPLICAS,
     unsharded = [],
-    shardsOnGrowth = false,
+    hasGrowthLabel = false,
   }: RingCreationSettings = {},
 ): EnrolOptions {
   const others = [
     bucketText(buckets),
     partitions === undefined ? '' : `partitions=${partitions}`,
     unsharded.length === 0 ? '' : `unsharded=${unsharded.join()}`,
-    shardsOnGrowth ? 'shard-on-growth' : '',
+    hasGrowthLabel ? 'shard-on-growth' : '',
     isDefaultReplicationFactor(replicas) ? '' : `replicas=${formatReplicationFactor(replicas)}`,
   ];
   const text = [...list.map(memberText), ...others.filter((other) => other !== '')].join('\n');
@@ -106,7 +106,7 @@ export function membershipFromPeerList(
     buckets,
     replicas,
     unsharded,
-    shardsOnGrowth,
+    hasGrowthLabel,
     ...(partitions !== undefined && { partitionBits: Math.log2(partitions) }),
     node,
     mayFound,

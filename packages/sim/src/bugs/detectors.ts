@@ -43,6 +43,7 @@ import { runPipelineOrderWorkload } from '../workloads/pipeline-ordering.ts';
 import { type RangeScenarioName, runRangeScenario } from '../workloads/range-scenarios.ts';
 import { runPubSubWorkload } from '../workloads/pubsub.ts';
 import { runPurgedWatchedKeyScenario } from '../workloads/purged-watched-key.ts';
+import { runGrowingRingScenario } from '../workloads/growing-ring.ts';
 import { runRenameWhileSharding } from '../workloads/rename-while-sharding.ts';
 import { runMerkleCatchUpWorkload } from '../workloads/merkle-catch-up.ts';
 import {
@@ -408,6 +409,11 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
     name: 'a disk from before a switch: rebuilt',
     cost: 10,
     run: runRestartOnOutdatedDiskScenario,
+  },
+  'growth-shards-database': {
+    name: 'a ring grows: no layout changes unless an operator asks',
+    cost: 10,
+    run: runGrowingRingScenario,
   },
   'rename-ignores-relocation': {
     name: 'renamed collections are sharded: no page is lost',

@@ -17,7 +17,7 @@ import {
   type NewMember,
 } from '@torc/cluster/topology/edits';
 import { changeReplicas } from '@torc/cluster/topology/replica-edits';
-import { SHARD_ON_GROWTH_LABEL } from '@torc/cluster/layout/shard-on-growth';
+import { GROWTH_LABEL } from '@torc/cluster/layout/growth-label';
 import {
   MIN_FORMAT_FOR_TOPOLOGY_VOTING,
   type Bucket,
@@ -41,6 +41,7 @@ import { randomEngineOptions } from '../runs/engine-setup.ts';
 import { Scheduler } from '../scheduler.ts';
 import { IdleTimerCoalescer } from '../idle-timer-coalescer.ts';
 import type { DbAndKey } from './buckets.ts';
+import { LayoutChecker } from './layout-checker.ts';
 import { PlacementChecker } from './placement-checker.ts';
 import { type MemberOverrides, SimMember } from './sim-member.ts';
 import { Trace } from './trace.ts';
@@ -102,6 +103,7 @@ export class ClusterWorld {
   /** The last time a node joined or left. */
   changedAtMs: number = Number.NEGATIVE_INFINITY;
   readonly placements: PlacementChecker;
+  readonly layouts: LayoutChecker;
   /** The clients' clock, which belongs to no node. */
   readonly clock: SimClock;
   readonly #options: ClusterWorldOptions;
@@ -134,6 +136,7 @@ export class ClusterWorld {
       nowMs: () => this.scheduler.nowMs(),
       reportViolation: (what) => options.reportViolation(what),
     });
+    this.layouts = new LayoutChecker(topology, (what) => options.reportViolation(what));
     this.members = topology.members.map(({ id, actor, host: label, rack, dc }, at, all) => {
       // Faults address a member by its machine, so members that share a host label still get one each.
       const host = all.findIndex((one) => one.host === label) === at ? label : `m${actor}`;
@@ -283,6 +286,7 @@ export class ClusterWorld {
       adopted: (topology) => {
         if (!this.epochs.used(place.id, topology)) return;
         this.placements.checkTopology(topology);
+        this.layouts.checkTopology(topology);
         this.#follow(place.actor, topology);
       },
       reportViolation: (what) => this.#options.reportViolation(what),
@@ -309,8 +313,8 @@ export interface ClusterShape {
   readonly allowsTransactions?: boolean | undefined;
   /** The numbers of the unsharded databases. Default: none. */
   readonly unsharded?: readonly number[] | undefined;
-  /** Whether database 0, which must be among `unsharded`, is sharded when the ring grows. */
-  readonly shardsOnGrowth?: boolean | undefined;
+  /** Whether to write `GROWTH_LABEL`, as a default ring does. Database 0 must then be among `unsharded`. */
+  readonly hasGrowthLabel?: boolean | undefined;
 }
 
 /**
@@ -330,6 +334,6 @@ export function buildInitialTopology(shape: ClusterShape): Topology {
   topology = changeReplicas({ ...topology, voters }, replicaEditsOf(topology, planReplicas(topology)));
   if (shape.allowsTransactions === true) topology = withTransactions(topology);
   if (unsharded.length === 0) return topology;
-  const labelled = shape.shardsOnGrowth === true && { labels: [SHARD_ON_GROWTH_LABEL] };
+  const labelled = shape.hasGrowthLabel === true && { labels: [GROWTH_LABEL] };
   return withShardingLayout({ ...withUnshardedPlacementClass(topology), ...labelled }, unsharded, 'unsharded');
 }

@@ -1,4 +1,7 @@
-/** Simulates an operator who keeps asking for the other layout of a database, and sometimes cancels the change. */
+/**
+ * Simulates an operator who keeps asking for the other layout of a database, and sometimes cancels the change. In a
+ * world with such operators, even idle ones, any other change of a layout is a violation.
+ */
 import type { Timer } from '@torc/base/ports/clock';
 import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import { shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
@@ -22,6 +25,7 @@ export class SimShardingOperator {
     this.#db = db;
     this.#world = world;
     this.#random = random;
+    world.layouts.enable();
   }
 
   begin(everyMs: number): void {
@@ -44,6 +48,7 @@ export class SimShardingOperator {
     if (at.member === undefined || (isChanging && !random.chance(IMPATIENCE))) return;
     const cancels = isChanging && random.chance(0.5);
     const layout = shardingLayoutOf(topology, this.#db) === 'sharded' ? 'unsharded' : 'sharded';
+    if (!cancels) this.#world.layouts.noteRequest(this.#db, layout);
     const asking = callMembershipApi<unknown>(at, (growth) => {
       const api = new DatabaseApi(at.running, growth, at.clock);
       return cancels ? api.cancel([this.#db]) : api.changeLayout([this.#db], layout, 0);

@@ -25,6 +25,7 @@ type Options = Pick<SimCoverageAndFaultProbeOptions, 'always' | 'planted'> &
     readonly buckets?: readonly string[];
     /** The numbers of the unsharded databases. */
     readonly unsharded?: readonly number[];
+    readonly hasGrowthLabel?: boolean;
     readonly predatesCollections?: boolean;
     readonly allowsTransactions?: boolean;
   };
@@ -37,6 +38,7 @@ export function createSmallRingFixture(seed: number, name: string, options: Opti
     members: racks.map((rack, n) => ({ id: `a${n + 1}`, host: `a${n + 1}`, rack, dc: 'a', weight: 100 })),
     partitionBits,
     unsharded,
+    hasGrowthLabel: options.hasGrowthLabel,
     predatesCollections: options.predatesCollections,
     allowsTransactions: options.allowsTransactions,
     classes: [{ name: 'main', replicaCount: 3, replicaCountByDc: [] }],

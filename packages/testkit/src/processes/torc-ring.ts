@@ -19,7 +19,7 @@ const CHANGE_TIMEOUT_MS = 120_000;
 const CATCH_UP_TIMEOUT_MS = 180_000;
 
 /**
- * - `default`: every database has one leader, except that database 0 is sharded in a ring of more than three nodes.
+ * - `default`: every database has one leader, except that database 0 is sharded if over three nodes found the ring.
  * - `sharded`: every database is sharded, so its keys have leaders on all nodes.
  */
 export const RING_LAYOUTS = ['default', 'sharded'] as const;

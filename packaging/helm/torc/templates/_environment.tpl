@@ -24,6 +24,9 @@
   valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
 {{- end }}
 - { name: TORC_ADMIT, value: {{ .Values.admit }} }
+{{- with .Values.mayShard }}
+- { name: TORC_MAY_SHARD, value: '{{ join "," . }}' }
+{{- end }}
 {{- if .Values.plainManifest }}
 # On an IPv6 cluster, use '::' for both addresses, and [::1] in the preStop hook.
 {{- end }}

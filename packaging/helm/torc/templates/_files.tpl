@@ -24,6 +24,7 @@ rejects, so booleans become "yes" and "no", which switches accept too.
 {{- define "torc.policyFile" -}}
 min-nodes = {{ .Values.autoscaling.minNodes }}
 max-nodes = {{ .Values.autoscaling.maxNodes }}
+may-shard = "{{ join "," .Values.mayShard | default "none" }}"
 {{- include "torc.toml" .Values.autoscaling.policy }}
 
 [provider]

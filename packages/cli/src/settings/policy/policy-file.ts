@@ -9,8 +9,10 @@ import {
   type LoadSignal,
   LOAD_SIGNALS,
 } from '@torc/server/autoscale/autoscale-settings';
+import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { MAX_MEMBERS } from '@torc/server/settings/peer-list';
 import { InvalidArgumentError } from 'commander';
+import { parseDatabasesArgument } from '../../flags/database-list.ts';
 import { parseDuration, integerParser } from '../../flags/flag-values.ts';
 import { readConfigText } from '../config-text.ts';
 import { SettingsError } from '../settings-error.ts';
@@ -71,6 +73,7 @@ function policyOf(top: PolicyTableReader): Policy {
     maxNodes: top.value('max-nodes', integerParser(1, MAX_MEMBERS)) ?? Math.max(minNodes, usual.maxNodes),
     everyMs: top.value('every', parseTime) ?? usual.everyMs,
     hotPartition: top.value('hot-partition', orOff(parsePercent)) ?? usual.hotPartition,
+    mayShard: top.value('may-shard', (text) => parseDatabaseList(parseDatabasesArgument(text))) ?? usual.mayShard,
     grow: top.table('grow', (table) => directionOf(table, usual.grow)),
     shrink: top.table('shrink', (table) => directionOf(table, usual.shrink)),
   };

@@ -40,6 +40,7 @@ test('each kind of invalid policy setting is reported with its remedy', () => {
     ['max_nodes = 5', /max_nodes: unknown setting; did you mean max-nodes\?/],
     ['min-nodes = 5\nmax-nodes = 4', /max-nodes: must be at least min-nodes/],
     ['every = "1ms"', /every: expected a duration from 100ms to 1h/],
+    ['may-shard = "16"', /may-shard: invalid databases "16"/],
     ['grow = 3', /grow: expected a table/],
     ['[grow]\ndisk = 70%', /line 2: invalid TOML: .*needs quotes/],
     [
@@ -61,6 +62,11 @@ test('each kind of invalid policy setting is reported with its remedy', () => {
   ];
   for (const [content, message] of mistakes) assert.throws(() => read(content), { name: 'SettingsError', message });
   assert.throws(() => readPolicyFile(join(folder, 'none.toml')), /there is no such file$/);
+});
+
+test('may-shard takes one database or a list', () => {
+  assert.deepEqual(read('may-shard = 0').policy.mayShard, [0]);
+  assert.deepEqual(read('may-shard = "0,2-3"').policy.mayShard, [0, 2, 3]);
 });
 
 test('the [provider] table of an autoscaling policy is ignored with --advise', () => {

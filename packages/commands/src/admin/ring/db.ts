@@ -44,7 +44,7 @@ export const torcDb: AdminContainerCommand = {
     markunknown: {
       since: '0.4.0',
       summary:
-        'Records that databases, such as 3 or 1-15, have data whose uses are unknown, so that they are not sharded automatically, and returns all databases as JSON.',
+        'Records that databases, such as 3 or 1-15, have data whose uses are unknown, so that no policy shards them, and returns all databases as JSON.',
       syntax: 'databases',
       comesAfterAll: true,
       begin: (call) =>
