@@ -106,7 +106,7 @@ test('the record of cross-slot commands survives crashes, and stays cleared when
   await agreeOn(world, 'slower');
   const { safe, warnings } = await world.settle(assessShardingSafety(n3.running.node, [UNSHARDED]));
   assert.deepEqual(safe, [UNSHARDED]);
-  assert.match(warnings.join(), /^database 1 has run commands that would be slower .* RENAME with keys 'a' and 'b'$/);
+  assert.match(warnings.join(), /^database 1 has run commands that would be slower .* mostly RENAME$/);
 
   n3.crash('process');
   await runPipeline(world, n2, UNSHARDED, `TORC.DB CLEARUSES ${UNSHARDED}`);

@@ -102,7 +102,6 @@ export class ScalableRingAdapter implements ScalableRing {
   }
 
   async shard(db: number): Promise<string | undefined> {
-    // The warnings are not passed on, because they quote keys and decisions are logged.
     const { safe } = await assessShardingSafety(this.#member.node, [db]);
     if (!safe.includes(db)) return 'the members have not confirmed that it is safe: see torc db';
     const change = await this.#databases.changeLayout([db], 'sharded', 0);

@@ -20,7 +20,7 @@ export interface AdditionSharding {
   readonly ordered: readonly number[];
   /** Those to shard only if the ring gets more members than replicas. */
   readonly permitted: readonly number[];
-  /** These may quote clients' keys, so they must not be logged. */
+  /** The findings of the databases' recorded uses. */
   readonly warnings: readonly string[];
 }
 

@@ -3,14 +3,14 @@ import type { ShardingLayoutChangeRequest } from '@torc/cluster/layout/change-st
 import { withShardingLayoutChangeRequests } from '@torc/cluster/layout/steps';
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { TorcNode } from '@torc/node/node';
-import { obstacleToSharding } from '@torc/node/usage/multi-slot-usage-record';
+import { obstacleToSharding, usageWithoutKeys } from '@torc/node/usage/multi-slot-usage-record';
 import { multiSlotUsageWarnings } from '@torc/node/usage/multi-slot-usage-warnings';
 import { memberOf, type RingMember } from '../member.ts';
 
 export interface ShardingSafetyAssessment {
   /** The databases that a policy may shard: a majority has reported their uses, and `obstacleToSharding` finds none. */
   readonly safe: readonly number[];
-  /** One sentence for each finding. They quote clients' keys, so they must not be logged. */
+  /** One sentence for each finding. They name no keys, because the reader of a plan may lack the permission. */
   readonly warnings: readonly string[];
 }
 
@@ -20,7 +20,10 @@ export async function assessShardingSafety(
   databases: readonly number[],
 ): Promise<ShardingSafetyAssessment> {
   const isCurrent = (await memberOf(node)?.uses.exchangeWithAll()) ?? true;
-  const warnings = multiSlotUsageWarnings(new Map(databases.map((db) => [db, node.uses.of(db)])), node.wallMs());
+  const warnings = multiSlotUsageWarnings(
+    new Map(databases.map((db) => [db, usageWithoutKeys(node.uses.of(db))])),
+    node.wallMs(),
+  );
   if (!isCurrent)
     warnings.push(
       `too few members have reported how database ${databases.join(', ')} is used: try again when they are up`,

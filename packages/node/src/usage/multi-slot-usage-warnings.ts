@@ -1,20 +1,26 @@
 /** Describes the recorded uses of databases (`multi-slot-usage-record.ts`) for operators. */
 import { durationText } from '@torc/base/quantity-text';
-import type { DatabaseMultiSlotUsage, MultiSlotCommandExample } from './multi-slot-usage-record.ts';
+import type { DatabaseMultiSlotUsage, MultiSlotUsageKind } from './multi-slot-usage-record.ts';
+
+const FINDINGS = [
+  { kind: 'fails', field: 'fails', effect: 'fail' },
+  { kind: 'slower', field: 'slower', effect: 'be slower' },
+  { kind: 'loses-atomicity', field: 'losesAtomicity', effect: 'not be atomic' },
+] as const satisfies readonly { kind: MultiSlotUsageKind; field: keyof DatabaseMultiSlotUsage; effect: string }[];
 
 /** Returns one sentence for each finding. `uses` is keyed by database, and `nowMs` is the wall-clock time. */
 export function multiSlotUsageWarnings(uses: ReadonlyMap<number, DatabaseMultiSlotUsage>, nowMs: number): string[] {
-  const describe = (db: number, effect: string, use: MultiSlotCommandExample | null): string[] => {
-    if (use === null) return [];
-    const age = durationText(Math.max(0, Math.round((nowMs - use.atMs) / 1000)));
-    const example = use.example && `: ${use.example}`;
-    return [`database ${db} has run commands that would ${effect} if it were sharded; ${age} ago${example}`];
-  };
-  const warnings = [...uses].flatMap(([db, use]) => [
-    ...describe(db, 'fail', use.fails),
-    ...describe(db, 'be slower', use.slower ?? null),
-    ...describe(db, 'not be atomic', use.losesAtomicity),
-  ]);
+  const warnings = [...uses].flatMap(([db, use]) =>
+    FINDINGS.flatMap(({ kind, field, effect }) => {
+      const latest = use[field];
+      if (!latest) return [];
+      const age = durationText(Math.max(0, Math.round((nowMs - latest.atMs) / 1000)));
+      // A record without keys has no example, but still names the commands.
+      const command = use.commands?.find((one) => one.effect === kind)?.command;
+      const detail = latest.example === '' ? command && `, mostly ${command}` : `: ${latest.example}`;
+      return `database ${db} has run commands that would ${effect} if it were sharded; ${age} ago${detail ?? ''}`;
+    }),
+  );
   // These databases share one sentence, because after an upgrade there are usually many.
   const unknown = [...uses].filter(([, use]) => use.unrecordedBeforeMs !== null).map(([db]) => db);
   if (unknown.length === 0) return warnings;

@@ -13,6 +13,7 @@ import type {
   RefusedTopologyChange,
   StartedMembershipChange,
 } from '@torc/ring/membership/change-results';
+import { usageWithoutKeys } from '@torc/node/usage/multi-slot-usage-record';
 import { multiSlotUsageWarnings } from '@torc/node/usage/multi-slot-usage-warnings';
 import type { NewRingChoices } from '@torc/ring/membership/initial-sharding-layouts';
 import { DEFAULT_PARTITION_COUNT, UNSHARDED_PARTITION_COUNT } from '@torc/ring/membership/first-topology';
@@ -226,7 +227,7 @@ function conversionWarnings(node: TorcNode, sharded: readonly number[]): string[
   return [
     `the node permanently becomes a ring member. ${layouts}`,
     'a ring has no SWAPDB, and a MOVE, COPY, transaction or script that spans two databases is slower',
-    ...multiSlotUsageWarnings(new Map(sharded.map((db) => [db, node.uses.of(db)])), node.wallMs()),
+    ...multiSlotUsageWarnings(new Map(sharded.map((db) => [db, usageWithoutKeys(node.uses.of(db))])), node.wallMs()),
     ...(affected.length === 0 ? [] : [`to keep these commands working, do not shard ${databaseListText(affected)}`]),
   ];
 }
