@@ -79,7 +79,7 @@ test('an invalidation waits for the pending reads of its key, and for no others'
 
 test('NOLOOP recognizes forwarded writes, transactions and scripts', async () => {
   const { client, writer } = await setUp('BCAST NOLOOP');
-  const own = ['SET a 1', 'MSET b 1 c 1', 'MULTI', 'INCR a', 'EXEC', "EVAL return(redis.call('INCR','a')) 1 a"];
+  const own = ['SET a 1', 'MSET {b}1 1 {b}2 1', 'MULTI', 'INCR a', 'EXEC', "EVAL return(redis.call('INCR','a')) 1 a"];
   assert.deepEqual(await client.send(own), ['OK', 'OK', 'OK', 'QUEUED', '2', '3']);
   await writer.send(['SET a 4']);
   assert.deepEqual(await client.send([]), ['invalidate a']);

@@ -8,7 +8,7 @@ for (const isUnsharded of [false, true]) {
   const layout = isUnsharded ? 'unsharded' : 'sharded';
 
   test(`commands on several keys are atomic under faults in ${layout} databases, and splitting is caught`, async () => {
-    const generated = generatePlan({ seed: 4, operations: 400, changes: 0, dcs: 1, pace: 'dense' });
+    const generated = generatePlan({ seed: 2, operations: 400, changes: 0, dcs: 1, pace: 'dense' });
     const keyGroups = { operations: 150, secondDatabase: layout } as const;
     const workload = { keys: 1, pace: generated.workload.pace, clients: [], keyGroups };
     const plan = { ...generated, shape: { ...generated.shape, isUnsharded }, workload };

@@ -22,6 +22,8 @@ const DENO_PROGRAM = `
     (await Array.fromAsync(kv.list({ start: [prefix], end: [prefix + '~'] }, { limit }))).length;
   console.log(JSON.stringify(await timePages(list, keys, seconds)));`;
 
+const LOADED_AT_ONCE = 1000;
+
 export interface EmbeddedRun {
   readonly folder: string;
   readonly keys: number;
@@ -32,7 +34,10 @@ export interface EmbeddedRun {
 export async function timeEmbeddedTorc({ folder, keys, valueBytes, seconds }: EmbeddedRun): Promise<PageTimes[]> {
   await using store = await open(folder);
   const view = store.json();
-  await view.putMany(Array.from({ length: keys }, (_, n) => [keyNameOf(n), { n, text: 'x'.repeat(valueBytes) }]));
+  for (let first = 0; first < keys; first += LOADED_AT_ONCE) {
+    const numbers = Array.from({ length: Math.min(LOADED_AT_ONCE, keys - first) }, (_, at) => first + at);
+    await view.putMany(numbers.map((n) => [keyNameOf(n), { n, text: 'x'.repeat(valueBytes) }]));
+  }
   return await timePages(
     async (prefix, limit) => (await view.range({ prefix, limit }).toArray()).length,
     keys,

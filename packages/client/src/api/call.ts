@@ -44,6 +44,8 @@ export class PendingCall {
   isReplyTransient = false;
   /** Called once when a call whose work returned a promise has ended in any way. */
   onEnd: (() => void) | undefined;
+  /** Whether it writes keys of several leaders, so that it must wait for the earlier calls to other nodes. */
+  followsEarlierCalls = false;
   readonly #clock: CallTimeoutClock;
   readonly #signal: AbortSignal | undefined;
   readonly #sharedDeadline: StepOptions['deadline'];
@@ -156,7 +158,9 @@ export class PendingCall {
   }
 }
 
+export const MAX_TIMEOUT_MS: number = 2 ** 31;
+
 export function checkTimeoutMs(timeoutMs: number): number {
-  if (timeoutMs > 0 && timeoutMs <= 2 ** 31) return timeoutMs;
+  if (timeoutMs > 0 && timeoutMs <= MAX_TIMEOUT_MS) return timeoutMs;
   throw new TorcError('invalid', 'timeoutMs must be above 0 and at most 2^31');
 }

@@ -8,6 +8,8 @@
  * 2. A lane has a limited window of requests in flight. A stalled node thus delays only its own lane, and a call that
  *    times out while it waits has certainly not written.
  * 3. The waiting requests of all lanes have a common limit in bytes. A request leaves at its timeout or abort.
+ * 4. A write of keys with several leaders first waits for the earlier requests of the other lanes, so as not to
+ *    overtake one on its keys. Its caller keeps later calls on those keys waiting.
  */
 import type { Timer } from '@torc/base/ports/clock';
 import type { Reply } from '@torc/wire/resp/reply';
@@ -62,6 +64,15 @@ export class Lanes {
     let lane = this.#lanes.get(route[0]);
     if (lane === undefined) this.#lanes.set(route[0], (lane = new Lane(this.#clock)));
     const request = { route, call, sizeBytes, mayBlock, send };
+    if (call.followsEarlierCalls) return this.#sendAfterOthers(lane, request);
+    const reply = lane.sendAtOnce(request) ?? this.#wait(lane, request);
+    if (!mayBlock) lane.lastReply = reply;
+    return reply;
+  }
+
+  async #sendAfterOthers(lane: Lane, request: LaneRequest): Promise<Reply> {
+    await Promise.allSettled(request.route.slice(1).flatMap((other) => this.#lanes.get(other)?.lastReply ?? []));
+    request.call.check();
     return lane.sendAtOnce(request) ?? this.#wait(lane, request);
   }
 
@@ -81,6 +92,8 @@ export class Lanes {
 }
 
 class Lane {
+  /** The reply to the latest request, until the lane is idle. Replies arrive in order. */
+  lastReply: Promise<Reply> | undefined;
   readonly #clock: CallTimeoutClock;
   /** In the order of arrival, each with the function that is called when it leaves. */
   readonly #waiting = new Map<LaneRequest, (reply: Promise<Reply>) => void>();
@@ -127,6 +140,7 @@ class Lane {
       window.requests -= 1;
       window.bytes -= request.sizeBytes;
       if (this.#waiting.size > 0) this.#wake();
+      else if (window === this.#window && window.requests === 0) this.lastReply = undefined;
     };
     const reply = request.send(endpoint);
     reply.then(release, release);

@@ -9,6 +9,7 @@ import { firstTopology } from '@torc/ring/membership/first-topology';
 import {
   cacheDatabaseOf,
   FLUSHED_DB,
+  KEY_GROUP_DB,
   LWW_DB,
   CUSTOM_REPLICA_COUNT_DB,
   SECOND_TRANSACTION_DB,
@@ -25,11 +26,12 @@ export function topologyOfPlan(
   const members = shape.members.map((member) => ({ ...member, weight: 100 }));
   const replicas = replicationFactorOfShape(shape);
   const cacheDb = cacheDatabaseOf(shape);
-  const second = transactions?.secondDatabase ?? keyGroups?.secondDatabase;
+  const second = transactions?.secondDatabase;
   const further = [
     ...(eviction === undefined ? [] : [cacheDb, cacheDb + 1]),
     ...(second === undefined ? [] : [SECOND_TRANSACTION_DB]),
     ...(flushes === undefined ? [] : [FLUSHED_DB]),
+    ...(keyGroups === undefined ? [] : [KEY_GROUP_DB]),
   ];
   const buckets: Bucket[] = [
     { name: 'default', db: LWW_DB, conflict: 'latest' },
@@ -41,6 +43,7 @@ export function topologyOfPlan(
     ...(eviction?.isUnsharded === true ? [cacheDb] : []),
     ...(second === 'unsharded' ? [SECOND_TRANSACTION_DB] : []),
     ...(flushes?.isUnsharded === true ? [FLUSHED_DB] : []),
+    ...(keyGroups?.secondDatabase === 'unsharded' ? [KEY_GROUP_DB] : []),
   ];
   if (format !== 1)
     return firstTopology('sim', members, { buckets, partitionBits, replicas, unsharded, isOneRelease: true });

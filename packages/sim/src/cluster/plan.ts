@@ -122,7 +122,7 @@ export interface TransactionWorkloadPlan {
 export interface KeyGroupWorkloadPlan {
   /** The number of operations of each client. */
   readonly operations: number;
-  /** The layout of the second database, unless `TransactionWorkloadPlan` gives one. */
+  /** The layout of the database that the groups use besides database 0. */
   readonly secondDatabase: 'sharded' | 'unsharded';
 }
 

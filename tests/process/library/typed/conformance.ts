@@ -502,7 +502,7 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
     assert.equal(await other.command(['DBSIZE']), 5000);
   });
 
-  it('putMany validates all values first, keeps the order of calls, and reports a partial write', async () => {
+  it('putMany validates all values first, keeps the order of calls, and writes all or nothing', async () => {
     const view = store.json('', { schema: z.number().int() });
     const entries = new Map(Array.from({ length: 1100 }, (_, at) => [`k${at}`, at]));
     await assert.rejects(view.putMany([...entries, ['bad', 0.5]]), InvalidValue);
@@ -514,8 +514,13 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
     assert.ok((await ttlOf('k1098')) > 0);
     await store.transaction((tx) => view.in(tx).putMany(Object.entries({ a: 1, b: 2 })));
     assert.deepEqual(await view.getMany(['a', 'b']), [1, 2]);
-    const partial = store.putMany(Object.entries({ a: 'v', ['k'.repeat(65 * 1024)]: 'v' }));
-    await assert.rejects(partial, { code: 'unknown', message: /written 1 of 2/ });
+    const oversized = Object.entries({ a: '3', ['k'.repeat(65 * 1024)]: 'v' });
+    await assert.rejects(store.putMany(oversized), { code: 'invalid' });
+    const large = Buffer.alloc(13 * 1024 * 1024);
+    const tooMany = store.putMany([...'abcd'].map((key) => [key, large]));
+    await assert.rejects(tooMany, { code: 'invalid', message: /use several calls; nothing was written/ });
+    assert.deepEqual(await view.getMany(['a', 'b']), [1, 2]);
+    await assert.rejects(store.putMany(oversized, { level: 'sloppy' }), { code: 'unknown', message: /written 1 of 2/ });
   });
 
   it('cancelling a stream ends the watch or the subscription that it waits for', async () => {

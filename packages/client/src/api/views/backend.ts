@@ -24,7 +24,7 @@ export interface ExpiryOptions {
   readonly expiresAtMs?: number;
 }
 
-/** The options of `putMany`. The timeout applies to each group of up to 1,024 writes. */
+/** The options of `putMany`. It gets the timeout once for every 1,024 values or 4 MiB. */
 export interface PutManyOptions extends CallOptions, ExpiryOptions {}
 
 export const EXPIRY_OPTIONS: KnownOptions<ExpiryOptions> = { expiresInMs: 'number', expiresAtMs: 'number' };

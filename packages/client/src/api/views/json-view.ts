@@ -108,7 +108,7 @@ export class JsonView<T, Input = T> {
     return deadline.limit(this.#decode(await this.#backend.read(['GET', this.#key(id)], options), id));
   }
 
-  /** Returns the values in the order of `ids`. In a sharded database, only a transaction reads them at one instant. */
+  /** Returns the values in the order of `ids`, as of one instant unless the level may run without a leader. */
   async getMany(ids: readonly string[], options: CallOptions = {}): Promise<(T | undefined)[]> {
     this.#backend.checkArguments('getMany', arguments, 1, CALL_OPTIONS);
     const deadline = this.#backend.deadline(options);
@@ -134,8 +134,9 @@ export class JsonView<T, Input = T> {
   }
 
   /**
-   * Writes any number of pairs of an id and a value. All values are validated first. It is atomic only in a
-   * transaction: otherwise, a failure after the first write has the code `unknown`.
+   * Writes pairs of an id and a value, all or none. It has the size limits of one command, so load more data with
+   * several calls. At a level that may run without a leader it is not atomic, and a failure after the first write has
+   * the code `unknown`.
    */
   async putMany(entries: Iterable<readonly [id: string, value: Input]>, options: PutManyOptions = {}): Promise<void> {
     this.#backend.checkArguments('putMany', arguments, 1, WRITE_OPTIONS);
@@ -219,8 +220,8 @@ export class JsonView<T, Input = T> {
   }
 
   /**
-   * Deletes the values in a range of ids, by default all, and returns their number. Keys that hold collections stay, and
-   * so may those that are written meanwhile. It works in batches: a failure after the first has the code `unknown`.
+   * Deletes the values in a range of ids, by default all, and returns their number. Keys that hold collections stay,
+   * and so may those that are written meanwhile. It works in batches: a failure after the first has the code `unknown`.
    */
   async clear(options: ClearOptions = {}): Promise<number> {
     this.#backend.checkArguments('clear', arguments, 0, CLEAR_OPTIONS);

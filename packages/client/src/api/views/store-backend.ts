@@ -1,26 +1,26 @@
 /** Runs the commands of typed views on a store, each as one call with its own timeout. */
+import { mayRunWithoutLeader } from '@torc/base/consistency-level';
 import { stripNothingWasWrittenClause } from '@torc/base/errors';
 import { bytesToMapKey } from '../bytes.ts';
-import type { CallOptions } from '../call.ts';
+import { type CallOptions, MAX_TIMEOUT_MS } from '../call.ts';
 import { Deadline } from '../deadline.ts';
 import { TorcError, UnknownOutcome } from '../errors.ts';
-import type { QueuePlace } from '../key-queues.ts';
 import { checkArguments } from '../options.ts';
 import { Retries } from '../retries.ts';
 import type { ScriptValue } from '../script-value.ts';
 import type { StoreCalls } from '../store-calls.ts';
-import type { Change, KeyCommand, PendingCommand, ViewBackend } from './backend.ts';
+import type { Change, KeyCommand, PendingCommand, ViewBackend, Word } from './backend.ts';
 import { conditionalSet, whenPrepared } from './command-words.ts';
 import { bytesIn, listIn } from './replies.ts';
 
-/** The writes of `putMany` that are pending at a time. Published in `docs/reference/limits.md`. */
+/** The largest `putMany` that fits into one command. The limits of this file are in `docs/reference/limits.md`. */
+const ATOMIC_PUT = { values: 500_000, bytes: 48 * 1024 * 1024 };
+/** The writes of `putMany` that have one timeout, and that are pending at a time if it is split. */
 const GROUP = { commands: 1024, bytes: 4 * 1024 * 1024 };
 /** The assumed size of a value that still waits for an asynchronous schema. */
 const UNVALIDATED_BYTES = 16 * 1024;
 
-interface Group<Command> extends QueuePlace {
-  readonly commands: readonly Command[];
-}
+type Groups = readonly (readonly KeyCommand[])[];
 
 export class StoreBackend implements ViewBackend {
   readonly calls: StoreCalls;
@@ -51,21 +51,23 @@ export class StoreBackend implements ViewBackend {
     return this.calls.send('write', command[1], whenPrepared(command), options);
   }
 
+  /** Later calls on the keys wait for its end, because they may be sent to other nodes. */
   writeMany(prepare: () => readonly PendingCommand[], options: CallOptions): Promise<void> {
     return this.calls.runSteps(async () => {
-      const groups: Group<PendingCommand>[] = [];
+      const pending = prepare();
+      const { turn, leave } = this.calls.reserve(pending.map(([, key]) => key));
       try {
-        for (const commands of groupsOf(prepare())) {
-          groups.push({ commands, ...this.calls.reserve(commands.map(([, key]) => key)) });
+        const groups: KeyCommand[][] = [];
+        for (const commands of groupsOf(pending)) {
+          const all = (): Promise<KeyCommand[]> => Promise.all(commands.map(async (one) => whenPrepared(one)));
+          groups.push(await this.calls.runStep(options, true, all));
         }
-        const validated: Group<KeyCommand>[] = [];
-        for (const group of groups) {
-          const all = (): Promise<KeyCommand[]> => Promise.all(group.commands.map(async (one) => whenPrepared(one)));
-          validated.push({ ...group, commands: await this.calls.runStep(options, true, all) });
-        }
-        await this.#writeGroups(validated, options);
+        if (groups.length === 0) return;
+        await this.calls.runStep(this.#forAll(groups, options), true, () => turn);
+        const maySplit = options.level !== undefined && mayRunWithoutLeader(options.level);
+        await (maySplit ? this.#writeGroups(groups, options) : this.#writeAtomically(groups, options));
       } finally {
-        for (const { leave } of groups) leave();
+        leave();
       }
     });
   }
@@ -101,8 +103,28 @@ export class StoreBackend implements ViewBackend {
     });
   }
 
+  /** Gives one step the time of all groups. */
+  #forAll({ length }: Groups, options: CallOptions): CallOptions {
+    return { ...options, timeoutMs: Math.min(MAX_TIMEOUT_MS, (options.timeoutMs ?? this.calls.timeoutMs) * length) };
+  }
+
+  async #writeAtomically(groups: Groups, options: CallOptions): Promise<void> {
+    const sets = groups.flat();
+    const [[, firstKey], words] = [sets[0] as KeyCommand, joinedSets(sets)];
+    try {
+      await this.calls.runStep(this.#forAll(groups, options), true, (call) => {
+        call.followsEarlierCalls = true;
+        return this.calls.command(call, 'write', firstKey, words);
+      });
+    } catch (error) {
+      // A node never splits MSETEX. It rejects it where it cannot run it atomically, as in a database with siblings.
+      if (!(error instanceof TorcError && error.message.startsWith('CROSSSLOT '))) throw error;
+      await this.#writeGroups(groups, options);
+    }
+  }
+
   /** Stops after a group in which a write has failed. An abort takes effect between groups. */
-  async #writeGroups(groups: readonly Group<KeyCommand>[], options: CallOptions): Promise<void> {
+  async #writeGroups(groups: Groups, options: CallOptions): Promise<void> {
     const { signal: _, ...unabortable } = options;
     let writtenCount = 0;
     const write = async (command: KeyCommand): Promise<void> => {
@@ -110,20 +132,33 @@ export class StoreBackend implements ViewBackend {
       writtenCount += 1;
     };
     try {
-      for (const { commands, leave, turn } of groups) {
-        await this.calls.runStep(options, true, () => turn);
-        const outcomes = Promise.allSettled(commands.map(write));
-        leave();
-        const errors = (await outcomes).flatMap((one): unknown[] => (one.status === 'rejected' ? [one.reason] : []));
+      for (const commands of groups) {
+        await this.calls.runStep(options, true, () => undefined);
+        const outcomes = await Promise.allSettled(commands.map(write));
+        const errors = outcomes.flatMap((one): unknown[] => (one.status === 'rejected' ? [one.reason] : []));
         if (errors.length > 0) throw errors.find((error) => error instanceof UnknownOutcome) ?? errors[0];
       }
     } catch (cause) {
       if (writtenCount === 0 || !(cause instanceof TorcError)) throw cause;
-      const count = groups.reduce((sum, { commands }) => sum + commands.length, 0);
+      const count = groups.reduce((sum, { length }) => sum + length, 0);
       const text = `putMany failed after it had written ${writtenCount} of ${count} values`;
       throw new UnknownOutcome(undefined, `${text}: ${stripNothingWasWrittenClause(cause.message)}`, { cause });
     }
   }
+}
+
+/** Joins SETs that have the same options into an MSET or MSETEX. */
+function joinedSets(sets: readonly KeyCommand[]): Word[] {
+  const pairs = sets.flatMap((set) => set.slice(1, 3));
+  if (sets.length > ATOMIC_PUT.values || pairs.reduce((sum, { length }) => sum + length, 0) > ATOMIC_PUT.bytes) {
+    const limit = `${ATOMIC_PUT.values} values and ${ATOMIC_PUT.bytes} bytes`;
+    throw new TorcError(
+      'invalid',
+      `putMany is atomic, and takes at most ${limit}: use several calls; nothing was written`,
+    );
+  }
+  const expiry = sets[0]?.slice(3) ?? [];
+  return expiry.length === 0 ? ['MSET', ...pairs] : ['MSETEX', String(sets.length), ...pairs, ...expiry];
 }
 
 function* groupsOf(commands: readonly PendingCommand[]): Generator<readonly PendingCommand[], void, undefined> {

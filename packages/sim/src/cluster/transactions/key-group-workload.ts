@@ -9,7 +9,7 @@ import { groupBy } from '@torc/base/group-by';
 import { History, type Request } from '../../checkers/history.ts';
 import { checkRegister } from '../../checkers/linearizability.ts';
 import type { SimRandom } from '../../random.ts';
-import { LWW_DB, SECOND_TRANSACTION_DB } from '../buckets.ts';
+import { KEY_GROUP_DB, LWW_DB } from '../buckets.ts';
 import { createBurstPacer } from '../bursts.ts';
 import type { ClusterWorld } from '../cluster-world.ts';
 import type { ModelReply } from '../collections/model/keyspace.ts';
@@ -18,15 +18,16 @@ import type { SimMember } from '../sim-member.ts';
 import { databaseOfKey, type KeyCommand, keyInDatabase, sendKeyCommands } from './key-commands.ts';
 
 const CLIENTS = 4;
-/** All clients use the groups in the same order, for this many calls each, so that their calls collide. */
-const CALLS_PER_GROUP = 10;
+/** In a round, all clients use one group in quick succession, so that their calls collide. */
+const CALLS_PER_ROUND = 4;
+const MAX_PAUSE_MS = 2;
 const LAST_READ_MS = 10_000;
 
 /** The database of each key of each group. The keys of a group are in different slots. */
 const GROUP_DATABASES = [
   [LWW_DB, LWW_DB, LWW_DB, LWW_DB],
-  [SECOND_TRANSACTION_DB, SECOND_TRANSACTION_DB, SECOND_TRANSACTION_DB],
-  [LWW_DB, LWW_DB, SECOND_TRANSACTION_DB, SECOND_TRANSACTION_DB],
+  [KEY_GROUP_DB, KEY_GROUP_DB, KEY_GROUP_DB],
+  [LWW_DB, LWW_DB, KEY_GROUP_DB, KEY_GROUP_DB],
 ];
 
 const COMMANDS = [
@@ -78,7 +79,13 @@ export class KeyGroupWorkload {
   }
 
   async run(plan: WorkloadPlan): Promise<void> {
-    await Promise.all(Array.from({ length: CLIENTS }, (_, n) => this.#runClient(`g${n}`, plan)));
+    const rounds = Math.ceil((plan.keyGroups?.operations ?? 0) / CALLS_PER_ROUND);
+    const untilDue = createBurstPacer(this.#world, plan, this.#random, rounds, CALLS_PER_ROUND * plan.pace.pauseMs);
+    for (let round = 0; round < rounds; round += 1) {
+      await untilDue(round);
+      const group = this.#groups[round % this.#groups.length] as Group;
+      await Promise.all(Array.from({ length: CLIENTS }, (_, n) => this.#runClient(`g${n}`, group, round)));
+    }
   }
 
   /** Call when the ring has healed. */
@@ -97,18 +104,15 @@ export class KeyGroupWorkload {
     return this.#violations.map((what) => `commands on several keys: ${what}`);
   }
 
-  async #runClient(client: string, plan: WorkloadPlan): Promise<void> {
-    const [world, random] = [this.#world, this.#random.fork(client)];
-    const operations = plan.keyGroups?.operations ?? 0;
-    const untilDue = createBurstPacer(world, plan, random, operations);
-    for (let done = 0; done < operations; done += 1) {
-      await untilDue(done);
+  async #runClient(client: string, group: Group, round: number): Promise<void> {
+    const [world, random] = [this.#world, this.#random.fork(`${client} ${round}`)];
+    for (let step = 0; step < CALLS_PER_ROUND; step += 1) {
+      await world.sleep(random.fraction() * MAX_PAUSE_MS);
       const running = world.members.filter(({ server }) => server !== undefined);
-      const group = this.#groups[Math.floor(done / CALLS_PER_GROUP) % this.#groups.length] as Group;
+      if (running.length === 0) return world.sleep(100);
       const name = random.pick(COMMANDS);
       const keys = name === 'GET' && random.chance(0.5) ? [random.pick(group.keys)] : rotated(group.keys, random);
-      if (running.length === 0) await world.sleep(100);
-      else await this.#call(random.pick(running), group, { client, name, keys, value: `${client}.${done}` });
+      await this.#call(random.pick(running), group, { client, name, keys, value: `${client}.${round}.${step}` });
     }
   }
 
