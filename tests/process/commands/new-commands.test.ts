@@ -55,7 +55,11 @@ describe('on a ring', () => {
   beforeEach(() => talk.stopIntercepting());
   after(() => talk[Symbol.asyncDispose]());
 
-  test('a newly defined multi-key command is split among the leaders of its keys', async () => {
+  test('a newly defined multi-key command is atomic, or at sloppy is split among the leaders of its keys', async () => {
+    const roles = talk.recordRoles();
+    assert.deepEqual(await talk.ask('MCLEAR a b c'), ['+"OK"']);
+    assert.ok(roles.has('cross-slot'));
+    await talk.ask('TORC.LEVEL READ sloppy WRITE sloppy');
     const rangeIds = new Set<number>();
     talk.node.leaders.interceptor = ({ rangeId }, _ended, carry) => {
       rangeIds.add(rangeId);
@@ -63,6 +67,7 @@ describe('on a ring', () => {
     };
     assert.deepEqual(await talk.ask('MCLEAR a b c'), ['+"OK"']);
     assert.equal(rangeIds.size, 3);
+    await talk.ask('TORC.LEVEL READ default WRITE default');
     assert.deepEqual(await talk.ask('EXISTS a b c d'), [':"3"']);
   });
 

@@ -68,7 +68,8 @@ describe('publishing from forwarded commands', () => {
     assert.deepEqual(heard, ['1', '2', '3', '4', '5', '6', '7']);
   });
 
-  test('a PUBLISH in a cross-slot transaction is sent only if the writes to all slots are confirmed', async () => {
+  test('a PUBLISH in a split transaction is sent only if the writes to all slots are confirmed', async () => {
+    await talk.ask('TORC.LEVEL READ sloppy WRITE sloppy');
     const transaction = ['MULTI', 'SET a 1', 'SET b 1', 'PUBLISH c all', 'EXEC'];
     await talk.ask(...transaction);
     let parts = 0;
@@ -76,6 +77,7 @@ describe('publishing from forwarded commands', () => {
       (parts += 1) === 1 ? carry() : ended({ outcome: 'unknown', text: 'the leader failed' });
     assert.match((await talk.ask(...transaction)).at(-1) ?? '', /\+"OK" -"UNKNOWN.*-"ERR the message was not sent/);
     assert.deepEqual(heard, ['all']);
+    await talk.ask('TORC.LEVEL READ default WRITE default');
   });
 
   test("after a failover, a transaction's PUBLISH is delivered only if its commit is confirmed", async () => {

@@ -35,13 +35,15 @@ describe('conditional commands on a ring', () => {
     assert.deepEqual([...CONDITIONAL_WRITES, ...UNCONDITIONAL].filter(isHintable), UNCONDITIONAL);
   });
 
-  test('a MULTI over several slots is split if its writes are unconditional, and atomic otherwise', async () => {
+  test('at sloppy, a MULTI over several slots is split if its writes are unconditional, and else atomic', async () => {
+    await talk.ask('TORC.LEVEL READ sloppy WRITE sloppy');
     for (const command of [...CONDITIONAL_WRITES, ...UNCONDITIONAL]) {
       const roles = talk.recordRoles();
       const replies = await talk.ask('MULTI', command, 'SET other 1', 'EXEC');
       assert.match(replies.at(-1) ?? '', /^\*\[[^-]/, command);
       assert.equal(roles.has('cross-slot'), CONDITIONAL_WRITES.includes(command), command);
     }
+    await talk.ask('TORC.LEVEL READ default WRITE default');
   });
 
   test('MSETEX is atomic across slots, and its values are not treated as keys', async () => {

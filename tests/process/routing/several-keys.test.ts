@@ -1,4 +1,4 @@
-/** Tests commands whose keys span partitions: each leader gets its own keys, and the client gets one combined reply. */
+/** Tests commands that are split by partition: each leader gets its own keys, and the client gets one combined reply. */
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { ringPositionOf } from '@torc/base/position';
@@ -6,10 +6,11 @@ import { MemberWithClient } from '../../support/member-with-client.ts';
 
 const KEYS = Array.from({ length: 40 }, (_, i) => `k${i}`);
 
-describe('multi-key commands across partitions', () => {
+describe('multi-key commands across partitions, at the level sloppy', () => {
   let talk: MemberWithClient;
   before(async () => {
     talk = await MemberWithClient.begin();
+    await talk.ask('TORC.LEVEL READ sloppy WRITE sloppy');
   });
   beforeEach(() => talk.stopIntercepting());
   after(() => talk[Symbol.asyncDispose]());

@@ -12,7 +12,7 @@ describe('forwarded transactions', () => {
   });
   beforeEach(async () => {
     talk.stopIntercepting();
-    await talk.ask('FLUSHALL');
+    await talk.ask('TORC.LEVEL READ default WRITE default', 'FLUSHALL');
   });
   after(() => talk[Symbol.asyncDispose]());
 
@@ -38,7 +38,8 @@ describe('forwarded transactions', () => {
     assert.equal(await exec(), '*[]');
   });
 
-  test('a transaction over several slots is split if it has only SET and MGET, and atomic with INCR', async () => {
+  test('at sloppy, a transaction over several slots is split with only SET and MGET, and atomic with INCR', async () => {
+    await talk.ask('TORC.LEVEL READ sloppy WRITE sloppy');
     const keys = Array.from({ length: 30 }, (_, i) => `k${i}`);
     const sets = keys.map((key) => `SET ${key} ${key} EX 100`);
     const roles = talk.recordRoles();
@@ -73,6 +74,8 @@ describe('forwarded transactions', () => {
     assert.match(await exec('SET {a}n 1', 'INCR {a}m'), /^-"UNKNOWN the command was applied exactly once/);
     talk.endAll({ outcome: 'rejected', code: 'unavailable', text: 'no majority' });
     assert.equal(await exec('INCR {a}m'), '-"UNAVAILABLE no majority"');
+    assert.equal(await exec('SET a 1', 'SET b 1'), '-"UNAVAILABLE no majority"');
+    await talk.ask('TORC.LEVEL READ sloppy WRITE sloppy');
     assert.equal(await exec('SET a 1', 'SET b 1'), '*[-"UNAVAILABLE no majority" -"UNAVAILABLE no majority"]');
   });
 });

@@ -199,8 +199,9 @@ test('a transaction across slots sends nothing if one of its values is too long'
   }
 });
 
-test('a transaction across slots that moves a value keeps its source if the target is rejected', async () => {
+test('a split transaction that moves a value keeps its source if the target is rejected', async () => {
   const [client] = await startWithData('sharded');
+  await client.reply(['TORC.LEVEL', 'WRITE', 'sloppy']);
   const targets = ['a', 'b', 'c', 'd'];
   const assertRejected = async (write: Words, error: RegExp): Promise<void> => {
     const { parts } = await client.reply(...multi(AFTER, write));

@@ -41,10 +41,10 @@ for (const [multiOverSlots, expected] of [
   });
 }
 
-test('a command across slots raises the format number, and one within a slot does not', async () => {
+test('a write across slots raises the format number, and a read or a write within a slot does not', async () => {
   const ring = await start();
   const pipeline = ring.pipeline('n1');
-  await pipeline('MSET a 1 b 2', 'RENAME {a} {a}2', 'MULTI', 'SET a 1', 'GET b', 'EXEC');
+  await pipeline('MSET a 1 {a}1 2', 'RENAME {a}1 {a}2', 'MGET a b c', 'MULTI', 'GET a', 'GET b', 'EXEC');
   assert.ok(ring.world.topology.formatNumber < 8);
   assert.deepEqual(await pipeline('RENAME a b'), ['OK']);
   assert.equal(ring.world.topology.formatNumber, 8);

@@ -1,6 +1,4 @@
-/**
- * A transaction across slots is not atomic, but it does not delete in one partition what it failed to add to another.
- */
+/** A split transaction is not atomic, but it does not delete in one partition what it failed to add to another. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
@@ -8,7 +6,7 @@ import type { SimMember } from '@torc/sim/cluster/sim-member';
 import { sendPipeline } from '@torc/sim/workloads/list-client';
 
 test('a value that moves to a partition without a leader stays in its source', async () => {
-  const { world } = new SimRing({ ...SMALL_SHARDED, nodes: 5, partitionBits: 4 });
+  const { world } = new SimRing({ ...SMALL_SHARDED, nodes: 5, partitionBits: 4, multiOverSlots: 'each' });
   const [entry, ...others] = world.members as [SimMember, ...SimMember[]];
   const pairs = Array.from({ length: 12 }, (_, n) => [`source${n}`, `target${n}`]);
   await world.start();
