@@ -7,7 +7,7 @@ import { runLoad, SMALL_REQUEST_LOADS } from './concurrent-clients.ts';
 describe('64 clients of a ring get no error, within its memory bound', { skip: skipUnlessTorc }, () => {
   let ring: TorcRing;
   before(async () => {
-    ring = await TorcRing.start({ flags: ['--memory', '64mb'] });
+    ring = await TorcRing.start({ flags: ['--memory', '64mb', '--without-majority', 'serve'] });
     await ring.waitUntilBalanced();
   });
   after(() => ring[Symbol.asyncDispose]());

@@ -24,7 +24,7 @@ for (const [name, load] of Object.entries({ ...LOADS, 'read a list of 30 MiB': L
 for (const [name, load] of Object.entries(LOADS)) {
   test(`64 clients of a ring ${name}`, { skip: skipUnlessTorc }, async (t) => {
     using turns = new TurnMeter();
-    await using ring = await TorcRing.start({ flags: FLAGS });
+    await using ring = await TorcRing.start({ flags: [...FLAGS, '--without-majority', 'serve'] });
     await ring.waitUntilBalanced();
     t.diagnostic(await runLoad({ nodes: ring.nodes, memoryMib: MEMORY_MIB, turns }, load));
   });

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { wallMsFromStamp } from '@torc/base/record/dot';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
+import { SLOPPY_LEVELS } from '@torc/node/levels/default-levels';
 import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { readLocalRecord } from '@torc/sim/cluster/buckets';
 import { flushAndCompactAllMembers } from '@torc/sim/cluster/convergence';
@@ -162,7 +163,7 @@ for (const removal of [
   'TORC.DB CACHE 0 0 noeviction',
 ]) {
   test(`after ${removal}, a later write is kept, also from a clock below the horizon`, async () => {
-    const { world } = new SimRing({ ...RING, seed: 'removed' });
+    const { world } = new SimRing({ ...RING, seed: 'removed', levels: SLOPPY_LEVELS });
     const [first, , apart] = world.members as [SimMember, SimMember, SimMember];
     apart.clock.jumpWall(-30_000);
     await world.start();
@@ -191,7 +192,7 @@ for (const [change, fault] of [
   ['TORC.DB CACHE 0 0 noeviction', 'none'],
 ] as const) {
   test(`after ${change}, a late hint undoes no delete`, async () => {
-    const { world } = new SimRing({ ...RING, seed: 'deleted' });
+    const { world } = new SimRing({ ...RING, seed: 'deleted', levels: SLOPPY_LEVELS });
     const [first, second, apart] = world.members as [SimMember, SimMember, SimMember];
     await world.start();
     await sendPipeline(world, first, 'CONFIG SET maxmemory 10kb maxmemory-policy allkeys-lru');
@@ -247,7 +248,7 @@ for (const budget of [
 }
 
 test('a member that is cut off counts its hints against the budget, and still deletes', async () => {
-  const { world } = new SimRing({ ...RING, seed: 'cut off' });
+  const { world } = new SimRing({ ...RING, seed: 'cut off', levels: SLOPPY_LEVELS });
   const apart = world.members[2] as SimMember;
   const run = (...lines: string[]): Promise<string[]> => sendPipeline(world, apart, ...lines);
   await world.start();

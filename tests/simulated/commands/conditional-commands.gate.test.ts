@@ -74,7 +74,7 @@ test('an isolated node rejects SET IFEQ at every consistency level, even if its 
   await cluster.write('a1', 'k', 'old', 'all');
   const cut = cluster.cutOff('a3');
   await cluster.world.pass(3000);
-  for (const level of ['one', 'quorum', 'local_quorum', 'strict'] as const) {
+  for (const level of ['one', 'sloppy', 'local_quorum', 'strict'] as const) {
     assert.equal((await cluster.write('a3', 'k', 'new', level, SWAP)).code, 'UNAVAILABLE', level);
   }
   cut.heal();
@@ -99,7 +99,7 @@ async function repliesAt(cluster: SimRing, id: string, ...commands: readonly str
   const steps = commands.map(
     (command): RespCommand => ({ args: command.split(' '), parse: anyReply, takesErrors: true }),
   );
-  const answers = await cluster.world.settle(connection.send({ db: LWW_DB, level: 'quorum' }, steps));
+  const answers = await cluster.world.settle(connection.send({ db: LWW_DB, level: 'sloppy' }, steps));
   connection.close();
   return answers.map(({ values }) => values.join());
 }

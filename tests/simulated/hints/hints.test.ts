@@ -27,7 +27,7 @@ async function afterLateArrival(): Promise<readonly string[]> {
   const [asked = ''] = followers;
   await cluster.read(asked, 'k', 'strict');
   const cut = cluster.cutOff(asked);
-  assert.equal((await cluster.write(asked, 'k', 'late', 'quorum', { form: 'torc' })).isLeaderless, true);
+  assert.equal((await cluster.write(asked, 'k', 'late', 'sloppy', { form: 'torc' })).isLeaderless, true);
   assert.equal((await cluster.write(leader, 'k', 'later', 'strict')).outcome, 'applied');
   cut.heal();
   await delivered(cluster);
@@ -77,7 +77,7 @@ test('a read that finds a value expired replies only after a majority has the to
   await cluster.world.pass(600);
   const holding = (): number => cluster.replicas('k').filter((id) => cluster.storedValues(id, 'k').length > 0).length;
   assert.equal(holding(), 3);
-  assert.deepEqual(valuesOf(await cluster.read(leader, 'k', 'quorum')), []);
+  assert.deepEqual(valuesOf(await cluster.read(leader, 'k', 'sloppy')), []);
   assert.ok(holding() <= 1);
 });
 

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/control/layout/database-api';
+import { SLOPPY_LEVELS } from '@torc/node/levels/default-levels';
 import { callMembershipApi } from '@torc/sim/cluster/operator';
 import { type LateHintScenarioName, LATE_HINT_SEEDS, runLateHintScenario } from '@torc/sim/deletes/late-hint-scenarios';
 import { readLocalRecord } from '@torc/sim/cluster/buckets';
@@ -99,7 +100,7 @@ test('with siblings, a hint is concurrent with a DEL and stays, but a flush dele
 });
 
 test('a forwarded write that became a hint does not run after a later DEL', async () => {
-  const ring = await new TransactionRing(1, []).start();
+  const ring = await new TransactionRing(1, [], [], { levels: SLOPPY_LEVELS }).start();
   const { x } = ring.keys;
   const [leader, holder] = [ring.leaderOf(x), ring.followerOf(x)];
   const cut = ring.world.network.isolate([holder.host]);
@@ -111,7 +112,7 @@ test('a forwarded write that became a hint does not run after a later DEL', asyn
 });
 
 test('the cutoffs of a flush are no keys, and no reason against sharding', async () => {
-  const ring = await SimRing.start({ buckets: DEFAULT_BUCKETS.slice(0, 1), unsharded: [0] });
+  const ring = await SimRing.start({ levels: SLOPPY_LEVELS, buckets: DEFAULT_BUCKETS.slice(0, 1), unsharded: [0] });
   await ring.stopNode('n3');
   await ring.world.pass(3000);
   const ask = ring.pipeline('n1');
@@ -121,7 +122,12 @@ test('the cutoffs of a flush are no keys, and no reason against sharding', async
 });
 
 test('a database that holds only cutoffs is sharded at once', async () => {
-  const ring = await SimRing.start({ buckets: DEFAULT_BUCKETS.slice(0, 1), unsharded: [0], partitionBits: 2 });
+  const ring = await SimRing.start({
+    levels: SLOPPY_LEVELS,
+    buckets: DEFAULT_BUCKETS.slice(0, 1),
+    unsharded: [0],
+    partitionBits: 2,
+  });
   const [ask, n1] = [ring.pipeline('n1'), ring.sim('n1')];
   await ask('DEL missing', 'MULTI', 'FLUSHDB', 'EXEC');
   await ring.world.settle(
@@ -132,7 +138,12 @@ test('a database that holds only cutoffs is sharded at once', async () => {
 });
 
 test('the cutoffs of a flush keep a later write from a lagging member with a slower clock', async () => {
-  const ring = await SimRing.start({ nodes: 4, buckets: DEFAULT_BUCKETS.slice(0, 1), unsharded: [0] });
+  const ring = await SimRing.start({
+    levels: SLOPPY_LEVELS,
+    nodes: 4,
+    buckets: DEFAULT_BUCKETS.slice(0, 1),
+    unsharded: [0],
+  });
   const [leader, replicas] = [ring.leader('k') as string, ring.replicas('k')];
   const slow = replicas.find((id) => id !== leader) as string;
   await ring.stopNode(ring.world.members.find(({ id }) => !replicas.includes(id))?.id as string);
@@ -149,7 +160,7 @@ test('the cutoffs of a flush keep a later write from a lagging member with a slo
 });
 
 test('missing keys can be deleted above maxmemory, and on full disks', async (t) => {
-  const ring = await SimRing.start({ buckets: DEFAULT_BUCKETS.slice(0, 1), unsharded: [0] });
+  const ring = await SimRing.start({ levels: SLOPPY_LEVELS, buckets: DEFAULT_BUCKETS.slice(0, 1), unsharded: [0] });
   const ask = ring.pipeline('n1');
   const deletions = ['DEL a b', 'GETDEL c', 'MULTI', 'DEL d', 'EXEC', `EVAL "return redis.call('DEL', KEYS[1])" 1 e`];
   for (const code of ['OOM', 'DISKFULL']) {
@@ -163,7 +174,7 @@ test('missing keys can be deleted above maxmemory, and on full disks', async (t)
 });
 
 test('older hints undo no MOVE, and a MOVE of a missing key deletes nothing', async () => {
-  const ring = await SimRing.start({ buckets: DEFAULT_BUCKETS.slice(0, 2), unsharded: [0, 1] });
+  const ring = await SimRing.start({ levels: SLOPPY_LEVELS, buckets: DEFAULT_BUCKETS.slice(0, 2), unsharded: [0, 1] });
   const cut = ring.cutOff('n3');
   await ring.world.pass(3000);
   await ring.pipeline('n3')('SET k old', 'SET missing old', 'SELECT 1', 'SET k old');
@@ -176,7 +187,7 @@ test('older hints undo no MOVE, and a MOVE of a missing key deletes nothing', as
 });
 
 test("the cutoffs of a flush keep a later leader's write at one, although its clock is far behind them", async () => {
-  const ring = await SimRing.start({ buckets: DEFAULT_BUCKETS.slice(0, 1), unsharded: [0] });
+  const ring = await SimRing.start({ levels: SLOPPY_LEVELS, buckets: DEFAULT_BUCKETS.slice(0, 1), unsharded: [0] });
   const first = ring.leader('k') ?? '';
   ring.sim(first).clock.jumpWall(3_600_000);
   assert.deepEqual((await ring.pipeline(first)('MULTI', 'FLUSHDB', 'EXEC')).at(-1), ['OK']);

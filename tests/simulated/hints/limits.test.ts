@@ -24,7 +24,7 @@ test('leaderless writes are rejected at the size limit for hints, and the accept
   const { cluster, heal } = await cutOffRing({ hintBytes: 3000 });
   const outcomes: string[] = [];
   for (const key of ['a', 'b', 'c', 'd']) {
-    const { code, outcome } = await cluster.write('a1', key, 'v', 'quorum');
+    const { code, outcome } = await cluster.write('a1', key, 'v', 'sloppy');
     outcomes.push(code ?? outcome);
   }
   assert.deepEqual(outcomes, ['applied', 'applied', 'applied', 'OOM']);
@@ -43,7 +43,7 @@ test('leaderless writes are rejected at the age limit for hints, also after a re
   cluster.sim('a1').crash('process');
   await cluster.world.settle(cluster.sim('a1').start());
   await cluster.world.pass(2000);
-  assert.equal((await cluster.write('a1', 'late', 'v', 'quorum')).code, 'UNAVAILABLE');
+  assert.equal((await cluster.write('a1', 'late', 'v', 'sloppy')).code, 'UNAVAILABLE');
   assert.deepEqual(valuesOf(await cluster.read('a1', 'old', 'one')), ['v']);
   await heal();
   assert.deepEqual(valuesOf(await cluster.read('a2', 'old', 'strict')), ['v']);

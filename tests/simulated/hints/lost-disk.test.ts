@@ -63,7 +63,7 @@ for (const [name, aheadMs, restarts] of [
       [[], []],
       'the story wants both without it',
     );
-    assert.equal((await cluster.write('a2', 'k', 'new', 'quorum', { form: 'torc' })).isLeaderless, true);
+    assert.equal((await cluster.write('a2', 'k', 'new', 'sloppy', { form: 'torc' })).isLeaderless, true);
     world.network.heal();
     await cluster.world.until(() => convergenceProblems(world, []).length === 0);
     assert.deepEqual(valuesOf(await cluster.read('a1', 'k', 'strict')), ['new']);

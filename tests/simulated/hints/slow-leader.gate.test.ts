@@ -1,13 +1,19 @@
 /** Tests the delivery of a backlog of hints to a leader that needs many resend timeouts to merge it. */
 import assert from 'node:assert/strict';
 import { it, type TestContext } from 'node:test';
+import { SLOPPY_LEVELS } from '@torc/node/levels/default-levels';
 import { SimRing } from '@torc/testkit/sim-ring';
 
 const COUNT = 200;
 
 /** Makes a follower hold hints, which it starts to deliver when time next advances. */
 async function createBacklog(t: TestContext) {
-  const ring = await SimRing.start({ partitionBits: 0, partitionsPerMember: 0, hasFixedLatency: true });
+  const ring = await SimRing.start({
+    partitionBits: 0,
+    partitionsPerMember: 0,
+    hasFixedLatency: true,
+    levels: SLOPPY_LEVELS,
+  });
   const leader = ring.sim(ring.leader('k') ?? '');
   const [follower = '', other = ''] = ring.replicas('k').filter((id) => id !== leader.id);
   const hintsAt = (id: string) => ring.node(id).leaders.leadership?.hints ?? assert.fail();

@@ -29,10 +29,10 @@ function holdersOf({ world }: SimRing): string[] {
   return world.members.filter(({ member }) => (member?.leaders.hintCount ?? 0) > 0).map(({ id }) => id);
 }
 
-test('with one replica up, a QUORUM write is also stored on a non-replica, and survives a lost disk', async () => {
+test('with one replica up, a sloppy write is also stored on a non-replica, and survives a lost disk', async () => {
   const { cluster, replicas } = await ringWithout(2);
   const last = replicas[2] as string;
-  assert.equal((await cluster.write(last, KEY, 'v', 'quorum')).outcome, 'applied');
+  assert.equal((await cluster.write(last, KEY, 'v', 'sloppy')).outcome, 'applied');
   assert.equal(holdersOf(cluster).length, 2);
   cluster.sim(last).loseDisk();
   await start(cluster, ...replicas);
@@ -40,13 +40,13 @@ test('with one replica up, a QUORUM write is also stored on a non-replica, and s
   assert.deepEqual(valuesOf(await cluster.read(last, KEY, 'strict')), ['v']);
 });
 
-test('with all replicas down, a QUORUM write through one non-replica is readable through the others', async () => {
+test('with all replicas down, a sloppy write through one non-replica is readable through the others', async () => {
   const { cluster, others } = await ringWithout(3);
   for (const writer of others) {
-    assert.equal((await cluster.write(writer, KEY, writer, 'quorum')).outcome, 'applied');
-    for (const reader of others) assert.deepEqual(valuesOf(await cluster.read(reader, KEY, 'quorum')), [writer]);
+    assert.equal((await cluster.write(writer, KEY, writer, 'sloppy')).outcome, 'applied');
+    for (const reader of others) assert.deepEqual(valuesOf(await cluster.read(reader, KEY, 'sloppy')), [writer]);
   }
-  const absent = await cluster.read(others[0] as string, `{${KEY}}other`, 'quorum');
+  const absent = await cluster.read(others[0] as string, `{${KEY}}other`, 'sloppy');
   assert.equal(absent.code, 'UNAVAILABLE', 'a stand-in cannot tell that a key is absent');
 });
 
@@ -55,7 +55,7 @@ test('reads through a node that is not a replica create no hints there', async (
   await cluster.write(others[0] as string, KEY, 'v', 'all');
   for (const id of replicas.slice(0, 2)) cluster.sim(id).crash('process');
   await cluster.world.pass(2000);
-  for (const reader of others) assert.deepEqual(valuesOf(await cluster.read(reader, KEY, 'quorum')), ['v']);
+  for (const reader of others) assert.deepEqual(valuesOf(await cluster.read(reader, KEY, 'sloppy')), ['v']);
   assert.deepEqual(holdersOf(cluster), []);
 });
 

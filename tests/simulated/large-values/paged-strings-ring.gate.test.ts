@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { checkCollections } from '@torc/node/collector/check-collections';
+import { SLOPPY_LEVELS } from '@torc/node/levels/default-levels';
 import { type PlainReply, SimRing, type SimRingOptions, TINY_SHARDED } from '@torc/testkit/sim-ring';
 
 const MIB = 1024 * 1024;
@@ -160,7 +161,7 @@ test('many commands wait longer for the new format than one, because each would 
 });
 
 test('without a leader, a paged string is read from cold pages, and SET replaces it', async () => {
-  const { ring, follower, ask, count } = await start({ always: ['turn-has-no-room-for-reads'] });
+  const { ring, follower, ask, count } = await start({ levels: SLOPPY_LEVELS, always: ['turn-has-no-room-for-reads'] });
   await ask(fill('k', 100_000), 'SETRANGE k 50000 middle');
   await ring.world.pass(100);
   const { engine } = ring.node(follower).node;

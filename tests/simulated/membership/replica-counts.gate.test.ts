@@ -61,7 +61,8 @@ test('W + R > N gives the latest write or an error, and W + R <= N may give a st
   assert.equal(await ask(ring, third, 'two', 'GET k'), 'new');
   assert.equal(await ask(ring, leader, 'two', 'GET k'), 'UNAVAILABLE');
   assert.equal(await ask(ring, leader, 'one', 'GET k'), 'old');
-  assert.equal(await ask(ring, leader, 'quorum', 'GET k'), 'old');
+  assert.equal(await ask(ring, leader, 'quorum', 'GET k'), 'UNAVAILABLE');
+  assert.equal(await ask(ring, leader, 'sloppy', 'GET k'), 'old');
 });
 
 test('N = 5 tolerates two failures, WAIT counts four followers, and the level two needs three replicas', async () => {
@@ -105,9 +106,9 @@ test('N = 2 has no leader while a replica is down, but loses nothing with one di
   await ring.stopNode(leader);
   await ring.world.pass(FAILOVER_MS);
   assert.equal(await ask(ring, follower, 'strict', 'GET k'), 'UNAVAILABLE');
-  assert.equal(await ask(ring, follower, 'quorum', 'INCR {k}n'), 'UNAVAILABLE');
-  assert.equal(await ask(ring, follower, 'quorum', 'GET k'), 'old');
-  assert.equal(await ask(ring, follower, 'quorum', 'SET {k}2 hint'), 'OK');
+  assert.equal(await ask(ring, follower, 'sloppy', 'INCR {k}n'), 'UNAVAILABLE');
+  assert.equal(await ask(ring, follower, 'sloppy', 'GET k'), 'old');
+  assert.equal(await ask(ring, follower, 'sloppy', 'SET {k}2 hint'), 'OK');
   ring.sim(leader).loseDisk();
   await ring.startNode(leader);
   await ring.world.pass(2 * FAILOVER_MS);
@@ -119,8 +120,8 @@ test('N = 1 keeps only hints while the replica is down, and loses its keys with 
   assert.deepEqual(await ring.pipeline(other)('SET k old', 'WAIT 1 0'), ['OK', 0]);
   await ring.stopNode(only);
   await ring.world.pass(FAILOVER_MS);
-  assert.equal(await ask(ring, other, 'quorum', 'GET k'), 'UNAVAILABLE');
-  assert.equal(await ask(ring, other, 'quorum', 'SET {k}2 hint'), 'OK');
+  assert.equal(await ask(ring, other, 'sloppy', 'GET k'), 'UNAVAILABLE');
+  assert.equal(await ask(ring, other, 'sloppy', 'SET {k}2 hint'), 'OK');
   await ring.startNode(only);
   await ring.world.pass(FAILOVER_MS);
   assert.equal(await ask(ring, other, 'strict', 'MGET k {k}2'), 'old,hint');

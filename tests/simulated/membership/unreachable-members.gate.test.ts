@@ -27,7 +27,7 @@ test('only an operator removes an unreachable member, which saves its hints befo
   const { world, keys } = ring;
   await ring.ask(ring.bystander, 'TORC.LEVEL WRITE all', `SET ${keys.x} old`);
   const [away, other] = await cutOff(ring);
-  assert.equal(await ring.ask(away, `SET ${keys.y} hinted`), 'OK');
+  assert.equal(await ring.ask(away, 'TORC.LEVEL WRITE sloppy', `SET ${keys.y} hinted`), 'OK');
   const api = new MembershipApi(other.running, other.clock);
   const scaled = new ScalableRingAdapter(other.running, api, new DatabaseApi(other.running, api, other.clock));
   assert.match((await world.settle(scaled.remove(away.id))) ?? '', /is unreachable, and may hold hints/);

@@ -1,6 +1,7 @@
 /** Tests cuts and hints during an overload on very slow CPUs, where the commands in progress are seconds of work. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
+import { SLOPPY_LEVELS } from '@torc/node/levels/default-levels';
 import { RECOVERY_MS, requestErrors } from '@torc/sim/checkers/liveness';
 import { loadTargetOf } from '@torc/sim/cluster/load-target';
 import { EPISODE_CPU } from '@torc/sim/cluster/overload-episodes';
@@ -20,6 +21,7 @@ async function startRing(unsharded: number[]) {
     partitionBits: 4,
     unsharded,
     engineScale: 16,
+    levels: SLOPPY_LEVELS,
     overrides: { cpu, diskFaults: {} },
   });
   await world.start();

@@ -3,11 +3,13 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { ringPositionOf } from '@torc/base/position';
 import { SCARCE_WORK_MEMORY } from '@torc/node/memory/work-memory';
+import { SLOPPY_LEVELS } from '@torc/node/levels/default-levels';
 import { TransactionRing } from '@torc/sim/workloads/transaction-ring';
 import { incrementAll } from '@torc/sim/workloads/transaction-scenarios';
 import { SimRing } from '@torc/testkit/sim-ring';
 
-const SMALL = { partitionBits: 0, partitionsPerMember: 0, hasFixedLatency: true };
+/** At `sloppy`, a command that waits for too long could become a hint. */
+const SMALL = { levels: SLOPPY_LEVELS, partitionBits: 0, partitionsPerMember: 0, hasFixedLatency: true };
 
 function send(ring: SimRing, id: string, ...commands: readonly string[]) {
   const client = { text: '', socket: ring.openSocket(id, (bytes) => void (client.text += Buffer.from(bytes))) };

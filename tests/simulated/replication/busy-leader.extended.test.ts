@@ -189,7 +189,7 @@ function runLong({ mock }: TestContext, { cluster, leader }: Ring, ms: number): 
   return counts;
 }
 
-for (const level of ['quorum', 'strict']) {
+for (const level of ['sloppy', 'quorum', 'strict']) {
   test(`a slow MSET at consistency level ${level} runs once, on the leader, even past its timeout`, async (t) => {
     const ring = await startRing();
     const counts = runLong(t, ring, 4000);

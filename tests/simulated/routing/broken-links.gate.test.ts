@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { RingApi } from '@torc/control/ring-api';
 import { relayedLinks, unreachableLeaders } from '@torc/control/status/link-status';
 import { ringStatus } from '@torc/control/status/ring-status';
+import { SLOPPY_LEVELS } from '@torc/node/levels/default-levels';
 import type { MemberChangeRequest } from '@torc/ring/membership/change-results';
 import { LinkDetour } from '@torc/ring/peers/link-detour';
 import { convergenceProblems } from '@torc/sim/cluster/convergence';
@@ -243,7 +244,7 @@ test('messages keep their order when the direct link overtakes a slow relay', as
 });
 
 test('blocked clients, tracking and hints work through a relay', async () => {
-  const [ring, leader, cut, third] = await start();
+  const [ring, leader, cut, third] = await start({ levels: SLOPPY_LEVELS });
   const isolation = ring.cutOff(cut);
   ring.world.network.cut([leader], [cut]);
   await ring.world.pass(1500);

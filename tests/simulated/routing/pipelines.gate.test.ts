@@ -3,6 +3,7 @@ import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
 import { sha1Hex } from '@torc/base/sha1';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
+import { type Levels, SLOPPY_LEVELS } from '@torc/node/levels/default-levels';
 import { NEEDS_DISK_ERROR } from '@torc/storage/read/needs-disk';
 import { SimRing, SMALL_SHARDED } from '@torc/testkit/sim-ring';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
@@ -37,11 +38,12 @@ class Ring {
     this.#connection = this.follower.connectRaw();
   }
 
-  static async start(db: number): Promise<Ring> {
+  static async start(db: number, levels?: Levels): Promise<Ring> {
     const { world } = new SimRing({
       ...SMALL_SHARDED,
       nodes: 3,
       cruelty: 0,
+      levels,
       buckets: DEFAULT_BUCKETS.slice(0, 3),
       unsharded: [UNSHARDED_DB],
     });
@@ -132,7 +134,7 @@ for (const [layout, db] of LAYOUTS) {
   });
 
   test(`on an isolated node, the last pipelined SET of a key in ${layout} database wins after healing`, async () => {
-    const ring = await Ring.start(db);
+    const ring = await Ring.start(db, SLOPPY_LEVELS);
     const cut = ring.world.network.isolate([ring.follower.host]);
     await ring.world.pass(10_000);
     const replies = await ring.ask(...times(40, (at) => `SET key${at % 4} ${at}`), 'GET key3');
@@ -229,7 +231,7 @@ test('the timeout of a pipelined command restarts when the command before it suc
 });
 
 test('after a pipelined INCR times out on an isolated node, a later GET and SET succeed without a leader', async () => {
-  const ring = await Ring.start(UNSHARDED_DB);
+  const ring = await Ring.start(UNSHARDED_DB, SLOPPY_LEVELS);
   await ring.ask('SET a old');
   await ring.world.pass(100);
   ring.world.network.isolate([ring.follower.host]);

@@ -79,7 +79,7 @@ test('an INCR or SET GET whose reply was lost is retried, and runs only once', a
 
 test('a write that was both forwarded to the leader and stored for hinted handoff takes effect once', async (t) => {
   const script = async ({ cluster, leader, follower, ask, forward }: Stage): Promise<void> => {
-    const { call } = await forward({ kind: 'write', value: 'first', level: 'quorum', isPlain: true, form: 'torc' });
+    const { call } = await forward({ kind: 'write', value: 'first', level: 'sloppy', isPlain: true, form: 'torc' });
     const cut = cluster.cutOff(follower);
     await ask(leader);
     await ask(leader, { kind: 'write', value: 'second' });
@@ -115,7 +115,7 @@ test('a write at consistency level STRICT never uses hinted handoff, and so stay
   assert.equal(checkKeyCallsAreLinearizable(await play(script)).verdict, 'legal');
   const demandOf = Reflect.get(PartitionRoutingTable.prototype, 'demandOf');
   t.mock.method(PartitionRoutingTable.prototype, 'demandOf', function (this: PartitionRoutingTable, partition: number) {
-    return demandOf.call(this, partition, 'quorum');
+    return demandOf.call(this, partition, 'sloppy');
   });
   assert.equal(checkKeyCallsAreLinearizable(await play(script)).verdict, 'illegal');
 });

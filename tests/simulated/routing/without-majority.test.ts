@@ -24,7 +24,7 @@ for (const [layout, options] of Object.entries({ unsharded: {}, sharded: { unsha
     await expectReplies(majority, ['SET lock first NX', 'OK'], ['DEL session', '1'], ['SET item:1 v', 'OK']);
     const writes = ['DEL lock', 'UNLINK lock', 'SET order paid', 'MSET order paid lock none', 'TORC.PUT order paid'];
     const reads = ['GET session', 'MGET session lock', 'EXISTS session', 'TTL session', 'TORC.GET session'];
-    const listings = ['KEYS item:*', 'SCAN 0', 'TORC.RANGE - +', 'DBSIZE', 'RANDOMKEY'];
+    const listings = ['KEYS item:*', 'SCAN 0', 'TORC.RANGE item:', 'DBSIZE', 'RANDOMKEY'];
     for (const command of [...writes, ...reads, ...listings])
       assert.match(String(await minority(command)), /^-UNAVAILABLE .*at the level sloppy/, command);
     await expectReplies(minority, ['MULTI; SET order paid; EXEC', 'UNAVAILABLE']);

@@ -1,6 +1,7 @@
 /** Commands that wait for long scripts at a leader. */
 import assert from 'node:assert/strict';
 import { test, type TestContext } from 'node:test';
+import { SLOPPY_LEVELS } from '@torc/node/levels/default-levels';
 import { LEADER_WAIT_MS } from '@torc/ring/routing/partition-routing-table';
 import { sleep } from '@torc/node/time/sleep';
 import { SimRing } from '@torc/testkit/sim-ring';
@@ -10,7 +11,7 @@ const SCRIPT = 'EVAL "return 1" 1 key';
 
 /** Each script locks its database for longer than a forwarded `SET` may wait. */
 async function ringWithSlowScripts(t: TestContext) {
-  const ring = await SimRing.start({ always: ['script-runs-long'], hasFixedLatency: true });
+  const ring = await SimRing.start({ always: ['script-runs-long'], hasFixedLatency: true, levels: SLOPPY_LEVELS });
   const leader = ring.sim(ring.leader('key') as string);
   const workers = new SimScriptWorkers(leader.clock, ring.random);
   const start = workers.start.bind(workers);

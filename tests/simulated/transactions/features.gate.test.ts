@@ -22,9 +22,10 @@ test('a key in doubt serves reads and blind writes as without a leader, and its 
   assert.match(await ask(`INCR ${y}`), /^UNAVAILABLE the key is locked .* in doubt; nothing was written/);
   assert.match(await ask(`RENAME ${x} ${y}`), /^UNAVAILABLE .* in doubt; nothing was written/);
   assert.match(await ring.read(y), /^UNAVAILABLE/);
-  assert.equal(await ask(`GET ${y}`), '5');
+  assert.match(await ask(`GET ${y}`), /^UNAVAILABLE/);
+  assert.equal(await ask('TORC.LEVEL READ sloppy', `GET ${y}`), '5');
   assert.equal(await ask(`INCR ${y}other`), '1');
-  assert.equal(await ask(`SET ${y} later`), 'OK');
+  assert.equal(await ask('TORC.LEVEL WRITE sloppy', `SET ${y} later`), 'OK');
   assert.match(await ring.replyOf(transaction), /^UNKNOWN/);
   await ring.release();
   await world.pass(500);

@@ -1,6 +1,7 @@
 /** EXEC must not commit if a read after WATCH has missed a write, whichever level and path served that read. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SLOPPY_LEVELS } from '@torc/node/levels/default-levels';
 import { readLocalRecord } from '@torc/sim/cluster/buckets';
 import {
   nodesInDc,
@@ -35,7 +36,7 @@ const STRING_READS = [
 const LEADER_READS = ['HGET {a}hash f', 'EVAL_RO "return 1" 1 a', 'KEYS *', 'SCAN 0', 'DBSIZE', 'RANDOMKEY'];
 
 async function startRing(options: SimRingOptions = {}): Promise<{ ring: SimRing; leader: string; follower: string }> {
-  const ring = await SimRing.start({ hasFixedLatency: true, ...options });
+  const ring = await SimRing.start({ hasFixedLatency: true, levels: SLOPPY_LEVELS, ...options });
   const leader = ring.leader('a') as string;
   await ring.pipeline(leader)('TORC.LEVEL WRITE all', 'MSET a 100 b 100', 'HSET {a}hash f 100');
   return { ring, leader, follower: ring.replicas('a').findLast((id) => id !== leader) as string };

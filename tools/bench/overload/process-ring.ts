@@ -66,7 +66,8 @@ export class ProcessRing implements AsyncDisposable {
       '--peer-port',
       `${peerPort}`,
     ];
-    const args = [...nodeArgsOf(this.#main), 'start', '--standby', ...flags];
+    // An overload is harder to survive if it can cause hints.
+    const args = [...nodeArgsOf(this.#main), 'start', '--standby', '--without-majority', 'serve', ...flags];
     const node = await startServer({ file: process.execPath, args, ready: /^torc forming/m, port });
     this.#standbys.push({ node, address: `127.0.0.1:${port}@${peerPort}` });
   }

@@ -58,13 +58,13 @@ test('a local_quorum read overlaps every each_quorum write and same-data-centre 
   });
 });
 
-test('only the levels `one` and `quorum` allow a sloppy quorum', () => {
+test('only the levels `one` and `sloppy` allow a sloppy quorum', () => {
   forAll((replicas) => {
     const sloppy = NAMED_LEVELS.filter((level) => {
       const demand = quorumRequirementsOf(level, replicas, 'a');
       return 'leaderless' in demand && demand.leaderless?.isSloppy === true;
     });
-    assert.deepEqual(sloppy, ['one', 'quorum']);
+    assert.deepEqual(sloppy, ['one', 'sloppy']);
   });
 });
 

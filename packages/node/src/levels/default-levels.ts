@@ -34,8 +34,8 @@ export interface ReplicaRequirement {
   readonly count: number;
 }
 
-const QUORUM: Levels = { read: 'quorum', write: 'quorum' };
-const SLOPPY: Levels = { read: 'sloppy', write: 'sloppy' };
+const QUORUM_LEVELS: Levels = { read: 'quorum', write: 'quorum' };
+export const SLOPPY_LEVELS: Levels = { read: 'sloppy', write: 'sloppy' };
 
 const VALUES = ['default', ...NAMED_LEVELS, ...Array.from({ length: MAX_REPLICAS }, (_, at) => at + 1)];
 const ENTRY_LINE = new RegExp(`^(?:read|write)\\.\\d{1,5} \\d{1,15} (?:${VALUES.join('|')})$`);
@@ -47,6 +47,7 @@ export const LEVELS_DOCUMENT: DocumentDefinition<readonly SettingEntry[]> = {
     entryLine: ENTRY_LINE,
     versionOf: (entries) => (hasSloppy(entries) ? 2 : 1),
   }),
+  formatVersion: 2,
   // Ignoring a damaged file would reset the levels, so a database could get weaker ones from the flags.
   onDamage: 'refuse-unless-salvage',
   peerChanges: 'at-once',
@@ -73,7 +74,7 @@ export class DefaultLevels {
     this.#clock = clock;
     this.#buckets = options.buckets;
     this.#ofFlags = options.levels ?? {};
-    this.ofNode = { ...(probe.planted('sloppy-by-default') ? SLOPPY : QUORUM), ...this.#ofFlags };
+    this.ofNode = { ...(probe.planted('sloppy-by-default') ? SLOPPY_LEVELS : QUORUM_LEVELS), ...this.#ofFlags };
     this.document = new SharedDocument(LEVELS_DOCUMENT, { disk, salvage: options.engine.salvage });
     this.document.onChange = () => this.#refresh();
     this.#refresh();
@@ -125,7 +126,7 @@ export class DefaultLevels {
 
   #refresh(): void {
     for (const { db, conflict } of this.#buckets) {
-      const defaults = conflict === 'siblings' ? { ...SLOPPY, ...this.#ofFlags } : this.ofNode;
+      const defaults = conflict === 'siblings' ? { ...SLOPPY_LEVELS, ...this.#ofFlags } : this.ofNode;
       this.#effective[db] = { ...defaults, ...this.ofDatabase(db) };
     }
   }

@@ -101,7 +101,7 @@ function world(hints: CommandCoordinatorDeps['hints'] = NO_HINTS): World {
       suspect: () => {},
     }),
     ask: (text: string, writes = true, withinMs = 1000): void => {
-      const command = { rangeId: 7, body: new TextEncoder().encode(text), writes, level: 'quorum' } as const;
+      const command = { rangeId: 7, body: new TextEncoder().encode(text), writes, level: 'sloppy' } as const;
       const onEnd = ({ outcome, ...rest }: RequestOutcome): void =>
         void ends.push(`${text} ${'code' in rest ? rest.code : outcome}`);
       self.commands.run(new RoutedRequestWithCallback(command, clock.monotonicMs() + withinMs, onEnd), 7);

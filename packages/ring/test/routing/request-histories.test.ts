@@ -79,7 +79,7 @@ class History {
       rangeId: follows ? previous.rangeId : this.#below(2),
       body: Uint8Array.of(1),
       writes: this.#below(2) === 0,
-      level: this.#pick(['quorum', 'quorum', 'all', 'one'] as const),
+      level: this.#pick(['sloppy', 'quorum', 'sloppy', 'all', 'one'] as const),
       caller: this.#caller,
     };
     const request: RoutedRequest = new RoutedRequestWithCallback(head, this.#clock.monotonicMs() + 3000, () => {

@@ -232,6 +232,7 @@ export class ClusterRun {
     return new OverloadEpisodes({
       world: this.#world,
       random: this.#random.fork('overloads'),
+      usesDefaults: this.#plan.workload.usesDefaults === true,
       isCalmSince: (sinceMs) => this.#faults.isCalmSince(sinceMs),
       reportViolation: (what) => this.#violations.push(what),
     });

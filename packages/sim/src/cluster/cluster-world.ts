@@ -28,7 +28,7 @@ import {
 import { withTransactions } from '@torc/cluster/transactions/topology-format';
 import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '@torc/collections/pages/tree-size-limits';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/ring/hints/hint-policy';
-import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
+import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
 import { Partitions } from '@torc/ring/replication/partitions';
 import { TopologyEpochChecker } from '../checkers/topology-epochs.ts';
 import { SimClock } from '../clock.ts';
@@ -82,6 +82,8 @@ export interface ClusterWorldOptions {
   readonly hasSlack?: boolean;
   /** How long a node keeps running after it learns of its removal. */
   readonly lingersMs?: number;
+  /** The default levels that every member's flags choose. */
+  readonly levels?: NodeOptions['levels'];
   readonly overrides?: MemberOverrides;
   reportViolation(what: string): void;
 }
@@ -260,7 +262,7 @@ export class ClusterWorld {
     random: SimRandom,
     first: Topology,
   ): SimMember {
-    const { probe, skewMs = 0, overrides = {} } = this.#options;
+    const { probe, skewMs = 0, levels, overrides = {} } = this.#options;
     // Engines with tiny memtables flush and compact constantly, which is slow to simulate. Some members therefore get
     // larger memtables and tables. Member 1 always keeps the tiny sizes.
     const sizes =
@@ -275,7 +277,14 @@ export class ClusterWorld {
       network: this.network,
       random,
       probe,
-      options: { ...DEFAULT_NODE_OPTIONS, engine, treeSizes, buckets: this.#topology.buckets, ...overrides.node },
+      options: {
+        ...DEFAULT_NODE_OPTIONS,
+        engine,
+        treeSizes,
+        levels,
+        buckets: this.#topology.buckets,
+        ...overrides.node,
+      },
       overrides,
       skewMs: Math.floor((random.fraction() * 2 - 1) * skewMs),
       rate: skewMs === 0 ? 1 : 1 + (random.fraction() - 0.5) * 0.001,

@@ -37,6 +37,8 @@ const POLL_MS = 10;
 export interface OverloadEpisodeHost {
   readonly world: ClusterWorld;
   readonly random: SimRandom;
+  /** Otherwise the loads write at `sloppy`, at which an overload can cause hints. */
+  readonly usesDefaults: boolean;
   /** Whether no other fault has affected the ring since this time. */
   isCalmSince(sinceMs: number): boolean;
   reportViolation(what: string): void;
@@ -127,7 +129,8 @@ export class OverloadEpisodes {
   }
 
   async #connect(workload: Workload, connections: number): Promise<OpenLoopLoad> {
-    const load = new OpenLoopLoad(loadTargetOf(this.#host.world), workload, connections);
+    const setup = this.#host.usesDefaults ? [] : [['TORC.LEVEL', 'WRITE', 'sloppy']];
+    const load = new OpenLoopLoad({ ...loadTargetOf(this.#host.world), setup }, workload, connections);
     await this.#host.world.sleep(1);
     return load;
   }

@@ -11,6 +11,8 @@ export const GAVE_UP = 'gave up';
 /** A simulated or a real ring, as its clients see it. */
 export interface LoadTarget {
   readonly nodeCount: number;
+  /** The commands with which each connection begins. */
+  readonly setup?: readonly (readonly string[])[];
   nowMs(): number;
   sleep(ms: number): Promise<void>;
   dial(node: number, events: ClientSocketEvents): ClientSocket;
@@ -65,7 +67,8 @@ export class LoadConnection {
   }
 
   #connect(): ClientConnection {
-    const link: ClientConnection = new ClientConnection((events) => this.#target.dial(this.#node, events), [], {
+    const setup = (this.#target.setup ?? []).map((command) => encodeRespCommand(command));
+    const link: ClientConnection = new ClientConnection((events) => this.#target.dial(this.#node, events), setup, {
       ready: () => this.#endPipeline(),
       reply: (reply) => this.#onReply(reply),
       ended: () => void (this.#link === link && this.#reconnect()),

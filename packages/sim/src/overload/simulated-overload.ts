@@ -4,6 +4,7 @@ import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-c
 import type { RingMember } from '@torc/control/member';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { DEFAULT_RING_API_OPTIONS } from '@torc/control/ring-api';
+import { SLOPPY_LEVELS } from '@torc/node/levels/default-levels';
 import type { ClusterWorld } from '../cluster/cluster-world.ts';
 import type { CpuCosts } from '../cluster/cpu-costs.ts';
 import { callMembershipApi } from '../cluster/operator.ts';
@@ -70,6 +71,8 @@ export async function runSimulatedOverload(
     partitionBits: 4,
     unsharded: plan.isSharded ? [] : [0],
     allowsTransactions: true,
+    // This is the harder case, because a slow leader could turn the backlog into hints.
+    levels: SLOPPY_LEVELS,
     overrides: { cpu: SLOW_CPU, diskFaults: {}, node: { engine }, server },
   });
   await world.start();

@@ -1,6 +1,7 @@
 /** The runs that detect the planted bugs of eviction. */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { EvictionPolicy } from '@torc/node/eviction/budget';
+import { SLOPPY_LEVELS } from '@torc/node/levels/default-levels';
 import { readLocalRecord } from '../cluster/buckets.ts';
 import { ClusterRun } from '../cluster/cluster-run.ts';
 import { generatePlan } from '../cluster/plan-generator.ts';
@@ -43,6 +44,7 @@ export async function runLateHintEviction(
   removal?: string,
 ): Promise<readonly string[]> {
   const { violations, world } = createSmallRingFixture(seed, 'late hint', {
+    levels: SLOPPY_LEVELS,
     planted,
     racks: ['r', 'r', 'r'],
     partitionBits: 0,

@@ -6,6 +6,7 @@
 import { asciiBytes } from '@torc/base/bytes';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { TorcRecord } from '@torc/base/record/record';
+import { SLOPPY_LEVELS } from '@torc/node/levels/default-levels';
 import { EngineKey } from '@torc/storage/key';
 import { readLocalRecord } from '../cluster/buckets.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
@@ -24,6 +25,7 @@ export async function runHintedWriteOverListWorkload(
     planted,
     racks: ['r', 'r', 'r'],
     partitionBits: 0,
+    levels: SLOPPY_LEVELS,
   });
   const [first, , apart] = world.members as [SimMember, SimMember, SimMember];
   const expect = async (at: SimMember, line: string, wanted: RegExp): Promise<void> => {

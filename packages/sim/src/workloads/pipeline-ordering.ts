@@ -11,6 +11,7 @@ import type { PlantedBug } from '@torc/base/ports/probe';
 import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import { DatabaseApi } from '@torc/control/layout/database-api';
 import { MembershipApi } from '@torc/control/moves/membership-api';
+import { SLOPPY_LEVELS } from '@torc/node/levels/default-levels';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import {
   checkPipelineOrder,
@@ -65,6 +66,8 @@ export function runPipelineOrderWorkload(options: PipelineOrderOptions): Promise
     cruelty,
     racks,
     partitionBits: 1,
+    // A pipeline can then lose its leader, and continue without it.
+    levels: SLOPPY_LEVELS,
     ...SHARDED_AND_UNSHARDED_DBS,
   });
   return new PipelineOrderWorkload(ring).run();

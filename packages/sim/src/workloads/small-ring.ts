@@ -17,7 +17,14 @@ type Options = Pick<SimCoverageAndFaultProbeOptions, 'always' | 'planted'> &
   Partial<Pick<SimCoverageAndFaultProbeOptions, 'cruelty'>> &
   Pick<
     ClusterWorldOptions,
-    'engineScale' | 'hintPolicy' | 'lingersMs' | 'overrides' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'
+    | 'engineScale'
+    | 'hintPolicy'
+    | 'levels'
+    | 'lingersMs'
+    | 'overrides'
+    | 'partitionsPerMember'
+    | 'roomyShare'
+    | 'spareAfterMs'
   > & {
     /** The rack of each member. */
     readonly racks: readonly string[];

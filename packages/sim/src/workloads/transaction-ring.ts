@@ -41,7 +41,10 @@ export class TransactionRing {
     seed: number,
     planted: readonly PlantedBug[],
     always: readonly string[] = [],
-    worldOptions: Pick<ClusterWorldOptions, 'engineScale' | 'hintPolicy' | 'overrides' | 'spareAfterMs'> = {},
+    worldOptions: Pick<
+      ClusterWorldOptions,
+      'engineScale' | 'hintPolicy' | 'levels' | 'overrides' | 'spareAfterMs'
+    > = {},
   ) {
     const racks = ['r', 'r', 'r', 'r', 'r'];
     const options = {

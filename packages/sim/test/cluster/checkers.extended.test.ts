@@ -61,8 +61,8 @@ const BUGS: readonly Bug[] = [
   },
   {
     name: 'an isolated node serves no leaderless command',
-    verdict: /quorum .* enough nodes were reachable/,
-    levels: ['quorum'],
+    verdict: /sloppy .* enough nodes were reachable/,
+    levels: ['sloppy'],
     fault: ['cut', 9000, 60_000],
     plant: (mock) => mock.method(LeaderlessCommand.prototype, 'begin', nothing),
   },

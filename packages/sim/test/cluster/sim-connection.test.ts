@@ -52,9 +52,9 @@ test('-BUSY is a rejection on a slow CPU, and a violation otherwise', async () =
   assert.match((await exchange(SET, busy)).violations, /BUSY/);
 });
 
-test('the simulated client does not assume that a successful SET at QUORUM went through the leader', async () => {
+test('the simulated client does not assume that a successful SET at sloppy went through the leader', async () => {
   assert.equal((await exchange(SET, '+OK\r\n')).isLeaderless, false);
-  assert.equal((await exchange({ ...SET, level: 'quorum' }, '+OK\r\n')).isLeaderless, undefined);
+  assert.equal((await exchange({ ...SET, level: 'sloppy' }, '+OK\r\n')).isLeaderless, undefined);
 });
 
 test('the simulated client flags an EXEC as non-atomic if its two reads differ or only one write fails', async () => {

@@ -63,20 +63,17 @@ export class CollectionClient {
     const { db, type, keys } = pair;
     const [key, other] = random.chance(0.8) ? keys : [keys[1], keys[0]];
     const timeoutMs = random.chance(0.05) ? HURRIED_MS : undefined;
-    // At `quorum`, a read of a string could be served without a leader, which is not linearizable.
-    const usualLevel = (): Level => (type === 'string' ? 'strict' : this.#level());
     const ask = (
       form: CommandBatch['form'],
       commands: readonly CommandArgs[],
-      level: Level = usualLevel(),
+      level: Level = this.#level(),
     ): Promise<CommandBatchResult> =>
       this.#load.transact(this.#name, connection, pair, { db, keys, level, form, commands, timeoutMs });
     const kind = random.below(100);
-    // At `quorum`, commands on whole keys could become hints, which are not linearizable.
-    if (kind < 6) return ask('alone', [draw.onKey(key, other)], 'strict');
+    if (kind < 6) return ask('alone', [draw.onKey(key, other)]);
     if (kind < 7) {
-      await ask('alone', [['SET', key, 'text']], 'strict');
-      return ask('alone', [['DEL', key]], 'strict');
+      await ask('alone', [['SET', key, 'text']]);
+      return ask('alone', [['DEL', key]]);
     }
     if (kind < 12) {
       // This read may be stale, so it is not in the history. It must still find a valid tree.
@@ -95,7 +92,7 @@ export class CollectionClient {
     if (kind < 50) commands.push(...draw.commands(type, key, other), ...draw.commands(type, other, key));
     // Without WATCH, a MULTI of reads and deletions would be split among the leaders.
     const form = this.#load.crossesSlots ? 'script' : random.pick(['multi', 'script'] as const);
-    return ask(form, commands, kind < 33 ? 'strict' : usualLevel());
+    return ask(form, commands);
   }
 
   /** If the transaction runs, the watched key must still be as it was read. */
