@@ -1,6 +1,6 @@
-/** Files with secrets are private, and a file that Torc rewrites keeps the mode and the owner that it was given. */
+/** Files with data or secrets are private, and a file that Torc rewrites keeps its mode and owner. */
 import assert from 'node:assert/strict';
-import { chmodSync, chownSync, statSync } from 'node:fs';
+import { chmodSync, chownSync, mkdirSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import process from 'node:process';
 import { test } from 'node:test';
@@ -9,8 +9,10 @@ import { replaceSmallFile, withChecksum } from '@torc/node/documents/small-file'
 import { writeAclFile } from '@torc/server/acl/acl-file';
 import { EMPTY_STORED_USERS } from '@torc/server/acl/settings-import';
 import { usersDefinitionOf } from '@torc/server/acl/users-file';
+import { DirectoryLock } from '@torc/server/directory/directory-lock';
 import { FsDisk } from '@torc/server/ports/disk-fs';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
 
@@ -50,4 +52,36 @@ test('the users file gets a private mode, even if an earlier release left it rea
   chmodSync(path, 0o644);
   await node.restart();
   assert.equal(modeOf(path), '600');
+});
+
+test('a data directory that is new or empty gets mode 700, and one with other contents keeps its mode', async () => {
+  using files = new TempSecretFiles();
+  for (const path of ['empty', 'volume/lost+found', 'used/other'])
+    mkdirSync(join(files.folder, path), { recursive: true });
+  for (const path of ['empty', 'volume', 'used']) chmodSync(join(files.folder, path), 0o755);
+  for (const [path, mode] of Object.entries({ 'new/n1': '700', empty: '700', volume: '700', used: '755' })) {
+    (await DirectoryLock.acquire(join(files.folder, path))).release();
+    assert.equal(modeOf(join(files.folder, path)), mode, path);
+  }
+});
+
+test('under umask 022, only its owner can read what torc dev, backup and export write', {
+  skip: skipUnlessTorc,
+}, async (context) => {
+  const place = new TorcShellSandbox();
+  const umask = process.umask(0o022);
+  context.after(() => {
+    process.umask(umask);
+    return place.remove();
+  });
+  const before = readdirSync(place.folder);
+  const port = await place.ring();
+  const { code, err } = await place.sh(
+    'torc put key value && torc backup create copies/first && torc export keys.rdb',
+    port,
+  );
+  assert.equal(code, 0, err);
+  const created = readdirSync(place.folder).filter((name) => !before.includes(name));
+  assert.ok(created.length >= 3, created.join());
+  for (const name of created) assert.match(modeOf(join(place.folder, name)), /^[67]00$/, name);
 });

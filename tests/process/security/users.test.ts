@@ -3,7 +3,7 @@
  * cover.
  */
 import assert from 'node:assert/strict';
-import { readFileSync } from 'node:fs';
+import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
@@ -114,6 +114,15 @@ describe('a node with users', { skip: skipUnlessTorc }, () => {
       /^count 6 reason auth context toplevel object AUTH username default .*addr=127/,
     );
     assert.match(await sendCommandLine(admin, 'INFO stats'), /acl_access_denied_auth:6/);
+  });
+
+  test('the data directory and all that it holds are accessible to their owner only', async () => {
+    assert.equal(await sendCommandLine(admin, 'SAVE'), 'OK');
+    const names = readdirSync(node.folder, { recursive: true, encoding: 'utf8' }).filter((name) => name !== 'LOCK');
+    assert.ok(names.some((name) => name.startsWith('checkpoints/')));
+    const isShared = (name: string): boolean =>
+      ((statSync(join(node.folder, name), { throwIfNoEntry: false })?.mode ?? 0) & 0o077) !== 0;
+    assert.deepEqual(names.filter(isShared), []);
   });
 
   test('no password shows in replies, the log, the process list or the directory', async () => {

@@ -51,8 +51,6 @@ export interface Disk {
 
 /** Options that set the permissions of a new file. A disk without file owners and modes ignores them. */
 export interface CreateOptions {
-  /** Makes the file readable by its owner only. */
-  readonly isSecret?: boolean;
   /** The path that the new file will be renamed to. If a file exists there, the new one gets its mode and owner. */
   readonly replaces?: string;
 }

@@ -85,7 +85,7 @@ async function readCursor(file: string): Promise<string | undefined> {
 
 async function saveCursor(file: string, cursor: string | undefined): Promise<void> {
   try {
-    await writeFile(`${file}.tmp`, `${cursor ?? ''}\n`);
+    await writeFile(`${file}.tmp`, `${cursor ?? ''}\n`, { mode: 0o600 });
     await rename(`${file}.tmp`, file);
   } catch (error) {
     throw new InvalidArgumentError(`cannot write the cursor file: ${(error as Error).message}`);

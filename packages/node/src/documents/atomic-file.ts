@@ -2,7 +2,7 @@
  * A small file (`small-file.ts`) with concurrent writers. Saves run one at a time. A new save replaces one that is
  * still queued, and both settle together.
  */
-import type { CreateOptions, Disk } from '@torc/base/ports/disk';
+import type { Disk } from '@torc/base/ports/disk';
 import { parentOf } from '@torc/base/ports/disk-path';
 import { readSmallFile, removeIfExists, replaceSmallFile } from './small-file.ts';
 
@@ -14,14 +14,12 @@ interface Waiting {
 export class AtomicFile {
   readonly #disk: Disk;
   readonly path: string;
-  readonly #options: Pick<CreateOptions, 'isSecret'>;
   #running: Promise<void> | undefined;
   #waiting: Waiting | undefined;
 
-  constructor(disk: Disk, path: string, options: Pick<CreateOptions, 'isSecret'> = {}) {
+  constructor(disk: Disk, path: string) {
     this.#disk = disk;
     this.path = path;
-    this.#options = options;
   }
 
   /** Returns the file's content, or `undefined` if the file does not exist. */
@@ -59,7 +57,7 @@ export class AtomicFile {
   }
 
   #run(bytes: Uint8Array): Promise<void> {
-    const running = replaceSmallFile(this.#disk, this.path, bytes, this.#options).finally(() => {
+    const running = replaceSmallFile(this.#disk, this.path, bytes).finally(() => {
       if (this.#running === running) this.#running = undefined;
     });
     this.#running = running;

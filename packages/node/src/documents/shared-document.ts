@@ -59,8 +59,6 @@ export interface DocumentDefinition<T> {
   readonly peerChanges: 'at-once' | 'when-durable';
   /** If true, a node whose document is empty starts no exchange. A peer that has more will start one. */
   readonly isSilentWhileEmpty?: boolean;
-  /** If true, only the file's owner can read it. */
-  readonly isSecret?: boolean;
 }
 
 export interface DocumentStorage<T> {
@@ -102,9 +100,9 @@ export class SharedDocument<T> {
 
   /** Loads the document. Throws a `DiskError`, or a `DamageError` as `definition.onDamage` says. */
   constructor(definition: DocumentDefinition<T>, { disk, stored, salvage = false }: DocumentStorage<T>) {
-    const { name, empty, wire, isSecret = false } = definition;
+    const { name, empty, wire } = definition;
     this.#definition = definition;
-    this.#file = disk && new AtomicFile(disk, name, { isSecret });
+    this.#file = disk && new AtomicFile(disk, name);
     let value = empty;
     try {
       value = (disk === undefined ? stored : readDocumentFile(definition, disk)) ?? empty;

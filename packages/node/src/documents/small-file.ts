@@ -2,7 +2,7 @@
 import { asciiBytes, printableText } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { DiskError, UnknownFormatError } from '@torc/base/errors';
-import type { CreateOptions, Disk, DiskFile } from '@torc/base/ports/disk';
+import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import { parentOf } from '@torc/base/ports/disk-path';
 import { TEMPORARY_SUFFIX } from '@torc/storage/commit-log/names';
 
@@ -27,17 +27,12 @@ export function readSmallFile(disk: Disk, name: string, maxBytes: number): Uint8
  * Resolves when the bytes are durable. A crash leaves either the old or the new content. The file keeps its mode and
  * owner. A missing directory is created.
  */
-export async function replaceSmallFile(
-  disk: Disk,
-  name: string,
-  bytes: Uint8Array,
-  options: Pick<CreateOptions, 'isSecret'> = {},
-): Promise<void> {
+export async function replaceSmallFile(disk: Disk, name: string, bytes: Uint8Array): Promise<void> {
   const temporary = name + TEMPORARY_SUFFIX;
   const directory = parentOf(name);
   if (directory !== '') disk.makeDirectory(directory);
   removeIfExists(disk, temporary);
-  const file = disk.create(temporary, { ...options, replaces: name });
+  const file = disk.create(temporary, { replaces: name });
   try {
     for (let at = 0; at < bytes.length; ) {
       const written = await file.writeLater(bytes, at, bytes.length - at, at);

@@ -91,7 +91,7 @@ export class LostWritesFile {
     }
     if (text === '') return;
     const bytes = concatBytes([before, asciiBytes(text)]);
-    await replaceSmallFile(this.#disk, path, bytes, { isSecret: true });
+    await replaceSmallFile(this.#disk, path, bytes);
     this.#saved = summaryOf(bytes, this.#kind);
     this.#probe.reached('lost writes: saved');
   }

@@ -51,7 +51,6 @@ export function usersDefinitionOf(configured: UsersDocument = new Map()): Docume
     damageDetail: 'the list of users is invalid',
     // Revoking a password must not wait for free space on the disk.
     peerChanges: 'at-once',
-    isSecret: true,
   };
 }
 

@@ -15,6 +15,7 @@ import { childEnvironment } from '../process/child-environment.ts';
 
 const STOP_MS = 20_000;
 const POLL_MS = 50;
+import { OWNER_ONLY_DIRECTORY_MODE } from '../process/file-access.ts';
 
 export interface LocalProcessSettings {
   readonly kind: 'process';
@@ -56,7 +57,7 @@ export class LocalProcessNodeProvider implements NodeProvider {
     const { directory, firstPort, flags } = this.#settings;
     const data = join(directory, name);
     if (liveHolderPid(data) !== undefined) return;
-    await mkdir(directory, { recursive: true });
+    await mkdir(directory, { recursive: true, mode: OWNER_ONLY_DIRECTORY_MODE });
     const own = ['--node', name, '--port', String(firstPort + number - 1), '--data', data, '--join', this.#seed];
     const log = await open(`${data}.log`, 'w');
     try {

@@ -23,6 +23,7 @@ import { DiskError } from '@torc/base/errors';
 import { DiskReserve } from '@torc/storage/disk-reserve';
 import { systemErrorToDiskError } from '../ports/disk-fs-file.ts';
 import { FsDisk, makeDirectoryDurably } from '../ports/disk-fs.ts';
+import { restrictEmptyDirectoryToOwner } from '../process/file-access.ts';
 import { errorCodeOf } from '../process/error-code.ts';
 import { withTakeoverMutex, readMutexOwner, readTextIfExists, removeMutex } from './takeover-mutex.ts';
 import {
@@ -85,6 +86,7 @@ export class DirectoryLock {
     makeDirectoryDurably(directory);
     const holder = thisProcessAsHolder(randomBytes(8).toString('hex'));
     try {
+      restrictEmptyDirectoryToOwner(directory);
       for (let tries = 0; tries < MAX_TRIES; tries += 1) {
         const { text } = await requireDead(directory, LOCK_FILE_NAME, onWait, advice);
         if (retryIfDiskFull(directory, () => take(directory, holder, text)))

@@ -7,6 +7,7 @@
  * 2. If the file system returns fewer bytes than requested, the read is continued. A short result therefore always
  *    means the end of the file.
  * 3. A descriptor is closed only when no call on it is pending, because its number could be reused immediately.
+ * 4. New files and directories are accessible to their owner only, so copies of them are private too.
  *
  * Limits: `fdatasync` is trusted, so a drive that lies about flushing its cache loses acknowledged writes. Where
  * directories cannot be synced, as in folders shared with a virtual machine, a power loss on the host may undo the
@@ -33,7 +34,7 @@ import { isError } from '@torc/base/errors';
 import { assert } from '@torc/base/assert';
 import type { CreateOptions, Disk, DiskFile } from '@torc/base/ports/disk';
 import { TASK } from '@torc/base/ports/task-timer';
-import { copyOwnerAndMode, OWNER_ONLY_FILE_MODE } from '../process/file-access.ts';
+import { copyOwnerAndMode, OWNER_ONLY_DIRECTORY_MODE, OWNER_ONLY_FILE_MODE } from '../process/file-access.ts';
 import {
   systemErrorToDiskError,
   hardLinkErrorToDiskError,
@@ -44,7 +45,6 @@ import {
 import { refillSpareDescriptors, retryOpenWithSpareDescriptors } from '../process/spare-descriptors.ts';
 import { syncDirectory, syncDirectoryAsync } from '../process/sync-directory.ts';
 
-const MODE = 0o644;
 const CREATE = constants.O_RDWR | constants.O_CREAT | constants.O_EXCL;
 
 /**
@@ -78,13 +78,13 @@ export class FsDisk implements Disk {
     return this.#file(path, (absolute) => openWithoutAtime(absolute, constants.O_RDWR));
   }
 
-  create(path: string, { isSecret = false, replaces }: CreateOptions = {}): DiskFile {
+  create(path: string, { replaces }: CreateOptions = {}): DiskFile {
     this.#requireLock();
     return this.#file(path, (absolute) => {
       const replaced =
         replaces === undefined ? undefined : statSync(this.#absolute(replaces), { throwIfNoEntry: false });
       if (replaced !== undefined) return createLike(absolute, replaced);
-      return openWithoutAtime(absolute, CREATE, isSecret ? OWNER_ONLY_FILE_MODE : MODE);
+      return openWithoutAtime(absolute, CREATE, OWNER_ONLY_FILE_MODE);
     });
   }
 
@@ -152,7 +152,7 @@ export class FsDisk implements Disk {
     this.#requireLock();
     const absolute = this.#absolute(path);
     try {
-      mkdirSync(absolute, { recursive: true });
+      mkdirSync(absolute, { recursive: true, mode: OWNER_ONLY_DIRECTORY_MODE });
     } catch (error: unknown) {
       throw systemErrorToDiskError(error, path);
     }
@@ -197,7 +197,7 @@ export class FsDisk implements Disk {
   }
 }
 
-/** Creates a directory and its parents, and syncs the new entries. */
+/** Creates a directory and its parents for their owner only, and syncs the new entries. */
 export function makeDirectoryDurably(path: string): void {
   const absolute = resolve(path);
   if (existsSync(absolute)) return;
@@ -217,7 +217,7 @@ export function makeDirectoryDurably(path: string): void {
  */
 function makeOne(absolute: string): void {
   try {
-    mkdirSync(absolute);
+    mkdirSync(absolute, OWNER_ONLY_DIRECTORY_MODE);
   } catch (error: unknown) {
     // Ignore the error if the directory exists: another process may have just created it. A dangling symlink at this
     // path is still an error, because `existsSync` returns false for it.
