@@ -22,7 +22,7 @@ const skip = skipUnlessTorc || node.missing || python.missing;
 async function writeAtMaster(ring: TorcRing, probes: readonly LineProgram[]): Promise<void> {
   await until('the clients write at the master', LIMIT_MS, async () => {
     const counts = await Promise.all(probes.map((probe) => probe.ask('counter')));
-    const [list = null] = await sendCommands((await agreedMaster(ring)).port, ['CLIENT', 'LIST']);
+    const [list = null] = await sendCommands((await agreedMaster(ring)).port, ['CLIENT', 'LIST', 'SCOPE', 'NODE']);
     return counts.every((count) => Number(count) > 0) && WRITERS.every((writer) => writer.test(replyToText(list)));
   });
 }

@@ -55,9 +55,9 @@ export const REDIS_MODE_SETTINGS: readonly Setting[] = [
   ),
   choiceSetting(
     'client-scope',
-    'whose connections CLIENT LIST and CLIENT KILL cover; "ring" covers all members and fails while one is down, and "reachable" omits those that are down',
-    'node',
-    ['node', 'ring', 'reachable'],
+    'whose connections CLIENT LIST and CLIENT KILL cover; with "auto", those of all members that answer, and a KILL that misses a member replies with an error; "ring" does nothing while a member is down, "reachable" omits such members silently, and "node" covers one node',
+    'auto',
+    ['auto', 'node', 'ring', 'reachable'],
     (clientScope) => ({ clientScope }),
   ),
 ];

@@ -8,10 +8,7 @@ import type { Peers } from './peers.ts';
 
 const TIMEOUT_MS = 2000;
 
-/** A member with a lower protocol number closes its connection when it gets `query-clients`. */
-const PROTOCOL_OF_CLIENT_QUERIES = 6;
-
-/** With `unsupported`, the member is an embedded node, or its release does not know the request. */
+/** With `unsupported`, the member is an embedded node. */
 export type MissingDashboardReportReason = 'unreachable' | 'timed-out' | 'starting' | 'unsupported';
 
 export class PeerDashboardReports {
@@ -34,14 +31,7 @@ export class PeerDashboardReports {
     return this.#request(actor, { kind: 'ask-report', isDetailed });
   }
 
-  /** Checks that the member answers now, and knows `query-clients`. */
-  async obstacleToClientQuery(actor: number): Promise<MissingDashboardReportReason | undefined> {
-    const report = await this.ask(actor, false);
-    if (typeof report === 'string') return report;
-    return this.#peers.protocols.has(actor, PROTOCOL_OF_CLIENT_QUERIES) ? undefined : 'unsupported';
-  }
-
-  /** Call `obstacleToClientQuery` first. */
+  /** With `starting`, the member has no client port yet. */
   queryClients(actor: number, document: Uint8Array): Promise<Uint8Array | MissingDashboardReportReason> {
     return this.#request(actor, { kind: 'query-clients', document });
   }
@@ -50,7 +40,8 @@ export class PeerDashboardReports {
     const peers = this.#peers;
     return new Promise((resolve) => {
       if (!peers.isConnected(actor) || peers.isDown(actor)) return resolve('unreachable');
-      if (!peers.hasFeature(actor, FEATURE_DASHBOARD_REPORTS)) return resolve('unsupported');
+      if (request.kind === 'ask-report' && !peers.hasFeature(actor, FEATURE_DASHBOARD_REPORTS))
+        return resolve('unsupported');
       peers.request(actor, request, this.#clock.monotonicMs() + TIMEOUT_MS, (answer) => {
         if (typeof answer === 'string') resolve(answer === 'timed-out' ? answer : 'unreachable');
         // Copy the document, because the connection reuses its receive buffer.

@@ -1,6 +1,6 @@
 /**
  * Each node numbers its connections from 1. A *ring id* adds a multiple of the member's actor number, so it is unique
- * in the ring and names its node. With a `--client-scope` other than `node`, a member's connections have only ring ids.
+ * in the ring and names its node. Except with `--client-scope node`, a member's connections have only ring ids.
  */
 
 const IDS_PER_MEMBER = 1e11;

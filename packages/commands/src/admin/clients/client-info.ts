@@ -6,7 +6,8 @@ import type { Session } from '../../session.ts';
 
 /** The nodes whose connections a command covers (`client-scope.ts`). */
 export const CLIENT_SCOPES = ['node', 'ring', 'reachable'] as const;
-export type ClientScope = (typeof CLIENT_SCOPES)[number];
+/** `auto` is the default, and no argument of SCOPE. */
+export type ClientScope = (typeof CLIENT_SCOPES)[number] | 'auto';
 
 export interface ClientInfo {
   readonly session: Session;

@@ -8,20 +8,17 @@ import { type ClientRequest, parseClientScope, scopedClientHandlers } from './cl
 export const clientKill: AdminSubcommand = {
   arity: -3,
   flags: ['admin', 'noscript', 'loading', 'stale'],
-  summary: 'Closes connections. SCOPE overrides `--client-scope`.',
+  summary: 'Closes connections, on all members of a ring. SCOPE overrides `--client-scope`.',
   complexity: 'O(N)',
   syntax:
     '<ip:port | <[ID client-id:integer] | [TYPE <NORMAL | MASTER | SLAVE | REPLICA | PUBSUB>] | [USER username] | [ADDR ip:port] | [LADDR ip:port] | [SKIPME yes/no] | [SCOPE <NODE | RING | REACHABLE>]> ...>',
   ...scopedClientHandlers((call) => (call.args.count === 3 ? parseAddress(call) : parseFilters(call))),
 };
 
-/** Clients of different nodes can have the same address, so one of this node takes precedence. */
 function parseAddress(call: AdminCall): ClientRequest {
-  const value = call.text(2);
   return {
     action: 'kill',
-    filters: [{ by: 'addr', value }],
-    scope: call.server.clients().some(({ address }) => address === value) ? 'node' : undefined,
+    filters: [{ by: 'addr', value: call.text(2) }],
     reply: (into, { count }) => (count === 0 ? into.error('ERR No such client') : into.ok()),
   };
 }

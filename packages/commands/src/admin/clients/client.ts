@@ -30,7 +30,7 @@ export const client: AdminContainerCommand = {
     },
     id: {
       since: '5.0.0',
-      summary: 'Returns the ID of the connection, which is unique within the process.',
+      summary: 'Returns the ID of the connection, which no other open connection of the ring has.',
       run(call): void {
         call.reply.integer(call.session.id);
       },
@@ -48,7 +48,7 @@ export const client: AdminContainerCommand = {
     list: {
       flags: ['admin', 'noscript', 'loading', 'stale'],
       tips: ['nondeterministic_output'],
-      summary: 'Lists the connections, one per line. SCOPE overrides `--client-scope`.',
+      summary: 'Lists the connections of all members of a ring, one per line. SCOPE overrides `--client-scope`.',
       complexity: 'O(N)',
       syntax:
         '[SCOPE <NODE | RING | REACHABLE>] [TYPE <NORMAL | MASTER | REPLICA | PUBSUB>] [ID client-id:integer ...]',
