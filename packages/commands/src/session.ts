@@ -1,6 +1,8 @@
 /** The state of one client connection. The state of a single command is in `Call`. */
 import type { ByteRange } from '@torc/base/byte-range';
 import type { Level } from '@torc/base/consistency-level';
+import { isKeyspaceEventChannel, subjectOfKeyspaceEvent } from '@torc/node/pubsub/keyspace-events';
+import type { Message } from '@torc/node/pubsub/message';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
 import type { ClientDeparture } from '@torc/ring/request';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
@@ -58,6 +60,10 @@ export class Session {
    * user has restricted permissions.
    */
   needsAclCheck = false;
+  /** Whether protected mode applies: the client is on another machine, so it may act only as a user with a password. */
+  isProtected = false;
+  /** Whether the client has not authenticated, and only protected mode keeps it from acting as `default`. */
+  isDenied = false;
   /** Whether this is the session in which a script's commands run. */
   isScript = false;
   /** Whether the commands come from HTTP requests, whose clients cannot follow a `MOVED` reply. */
@@ -154,6 +160,18 @@ export class Session {
   /** Whether the connection has subscriptions and uses RESP2, in which a client cannot tell replies from messages. */
   get isInSubscriberMode(): boolean {
     return this.subscriber !== undefined && this.reply.protocol === 2 && this.subscriber.isSubscribed;
+  }
+
+  /** Whether this client may see the arguments of other clients' commands, which can contain any key or value. */
+  get readsAllData(): boolean {
+    return !this.needsAclCheck || this.account?.rights.readsAllData === true;
+  }
+
+  /** Whether this client may see a channel's name and message. Those of a keyspace event contain a key. */
+  maySee(message: Pick<Message, 'channel' | 'payload'>): boolean {
+    if (this.readsAllData || !isKeyspaceEventChannel(message.channel)) return true;
+    const { db, key } = subjectOfKeyspaceEvent(message);
+    return this.visibleKeys(db)?.(key, 0, key.length) ?? true;
   }
 
   /** Returns a filter for the keys that this client may list, or `undefined` if it may list all. */

@@ -41,7 +41,7 @@ test('the status and the page name a contended prefix and its remedies, while th
   const details = new Map([['n', { status, unknownCommands: [] }]]) as unknown as HealthReportDetailsByNode;
   const onPage = [undefined, () => false].flatMap((filter) => {
     const rights = { allows: () => false, readable: () => filter } as unknown as CompiledAclRights;
-    return clusterActivityVisibleToUser(rights, details, [0]).contention;
+    return clusterActivityVisibleToUser(rights, details).contention;
   });
   assert.deepEqual(onPage, [named, unnamed]);
 

@@ -72,6 +72,8 @@ export class CompiledAclRights {
   readonly isUnlimited: boolean;
   /** Whether the user may run every command that names no channel. */
   readonly hasAllButChannels: boolean;
+  /** Whether the user may read every key of every database. Text that may contain any key or value needs this. */
+  readonly readsAllData: boolean;
   readonly #selectors: readonly SelectorRights[];
 
   constructor({ root, selectors }: User, catalog: CommandCatalog) {
@@ -80,6 +82,7 @@ export class CompiledAclRights {
       ({ commands, databases, keys }) =>
         commands.every((rule) => rule.startsWith('+')) && databases === undefined && keys.includes(ALL_KEYS),
     );
+    this.readsAllData = this.#selectors.some((selector) => selector.readsAllData);
     this.hasAllButChannels = open.length > 0;
     this.isUnlimited = open.some(({ channels }) => channels.includes('*'));
   }
@@ -145,6 +148,10 @@ class SelectorRights {
       access,
     }));
     this.#channels = selector.channels.map((pattern) => new Glob(latin1Bytes(pattern)));
+  }
+
+  get readsAllData(): boolean {
+    return this.#selector.databases === undefined && this.hasEveryKey(KEY_READ_PERMISSION);
   }
 
   denial(needs: RequiredPermissions): PermissionDenial | undefined {

@@ -7,6 +7,7 @@ import { argText } from '../args.ts';
 import type { Call } from '../call.ts';
 import { subcommandSyntaxError } from '../errors.ts';
 import { renderError, withReplyMemoryAccounting, type ReplyRenderer } from '../render.ts';
+import type { Session } from '../session.ts';
 import type { ContainerCommandRow, Subcommand } from '../table/row.ts';
 
 /** The total number of subscribers of each topic that has any. */
@@ -61,6 +62,12 @@ function listing(kind: SubscribedTopicFilter['kind']): Code {
   );
 }
 
+/** A client that watches one key has that key in the name of its channel. */
+function maySeeChannel(session: Session, name: string): boolean {
+  if (session.readsAllData || !name.startsWith('__keyspace@')) return true;
+  return session.maySee({ channel: latin1Bytes(name), payload: new Uint8Array(0) });
+}
+
 function counting(kind: SubscribedTopicFilter['kind']): Code {
   return reporting(
     ({ args }) => ({ kind, names: Array.from({ length: args.count - 2 }, (_, at) => argText(args, at + 2)) }),
@@ -73,9 +80,15 @@ function reporting(
   parse: (call: Call) => SubscribedTopicFilter | string,
   format: (totals: Totals, query: SubscribedTopicFilter) => ReplyValue,
 ): Code {
-  const render = (query: SubscribedTopicFilter, counts: readonly SubscriberCount[]): ReplyRenderer => {
+  const render = (
+    { session }: Call,
+    query: SubscribedTopicFilter,
+    counts: readonly SubscriberCount[],
+  ): ReplyRenderer => {
     const totals = new Map<string, number>();
-    for (const { name, count } of counts) totals.set(name, (totals.get(name) ?? 0) + count);
+    for (const { name, count } of counts) {
+      if (query.kind !== 'channel' || maySeeChannel(session, name)) totals.set(name, (totals.get(name) ?? 0) + count);
+    }
     const nameBytes = [...(query.names ?? totals.keys())].reduce((sum, { length }) => sum + length, 0);
     return withReplyMemoryAccounting(nameBytes, (reply) => reply.value(format(totals, query)));
   };
@@ -83,14 +96,14 @@ function reporting(
     run(call): void {
       const query = parse(call);
       if (typeof query === 'string') call.reply.error(query);
-      else render(query, call.node.broker.subscriptions.list(query))(call.reply);
+      else render(call, query, call.node.broker.subscriptions.list(query))(call.reply);
     },
     async onRing(call, _ring, { keyScope }): Promise<ReplyRenderer> {
       const { ring, subscriptions } = call.node.broker;
       const query = parse(call);
       if (typeof query === 'string') return renderError(query);
       const own = subscriptions.list(query);
-      return render(query, keyScope === 'node' || ring === undefined ? own : own.concat(await ring.ask(query)));
+      return render(call, query, keyScope === 'node' || ring === undefined ? own : own.concat(await ring.ask(query)));
     },
   };
 }

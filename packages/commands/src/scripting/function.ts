@@ -179,17 +179,20 @@ function describe({ name, source, functions }: LibraryEntry, withCode: boolean):
   };
 }
 
-function stats({ reply, server: { clock, scripts } }: Call): void {
+function stats({ reply, session, server: { clock, scripts } }: Call): void {
   const [running] = scripts.runningFunctions;
   const { all } = scripts.libraries;
   const functionCount = all.reduce((count, { functions }) => count + functions.length, 0);
   reply.value({
-    running_script: running === undefined ? null : describeRunning(running, clock.monotonicMs()),
+    running_script: running === undefined ? null : describeRunning(running, clock.monotonicMs(), session.readsAllData),
     engines: { LUA: { libraries_count: all.length, functions_count: functionCount } },
   });
 }
 
-function describeRunning({ args, beganMs }: RunningFunction, nowMs: number): ReplyValue {
-  const command = Array.from({ length: args.count }, (_, arg) => args.bytes.subarray(args.starts[arg], args.ends[arg]));
+function describeRunning({ args, beganMs }: RunningFunction, nowMs: number, showsData: boolean): ReplyValue {
+  // The keys and values follow FCALL and the function's name.
+  const command = Array.from({ length: showsData ? args.count : 2 }, (_, arg) =>
+    args.bytes.subarray(args.starts[arg], args.ends[arg]),
+  );
   return { name: argText(args, 1), command, duration_ms: Math.floor(nowMs - beganMs) };
 }

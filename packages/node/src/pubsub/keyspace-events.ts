@@ -91,6 +91,10 @@ const EVENTS = {
   new: 'n',
 } as const;
 
+const EVENT_CHANNEL = /^__key(?:space|event)@\d+__:/;
+const PREFIX_BYTES = '__keyspace@15__:'.length;
+const UNDERSCORE = 0x5f;
+
 export type KeyEvent = keyof typeof EVENTS;
 
 /** Parses the setting into bit flags. A string result says why the setting is invalid. */
@@ -125,8 +129,14 @@ export function messagesForKeyspaceEvent(classes: number, event: KeyEvent, db: n
   return messages;
 }
 
-/** Returns the database and key of a message that `messagesForKeyspaceEvent` has built. */
-export function subjectOfKeyspaceEvent({ channel, payload }: Message): {
+export function isKeyspaceEventChannel(channel: Uint8Array): boolean {
+  return (
+    channel[0] === UNDERSCORE && EVENT_CHANNEL.test(latin1Text(channel, 0, Math.min(channel.length, PREFIX_BYTES)))
+  );
+}
+
+/** Returns the database and key of a message on the channel of a keyspace event. */
+export function subjectOfKeyspaceEvent({ channel, payload }: Pick<Message, 'channel' | 'payload'>): {
   readonly db: number;
   readonly key: Uint8Array;
 } {

@@ -1,6 +1,7 @@
 /** ACL: users and permissions. The reply to a change is sent once it is durable and the reachable peers have it. */
 import { asciiBytes, latin1Bytes } from '@torc/base/bytes';
 import { encodeHex } from '@torc/base/hex';
+import { isKeyspaceEventChannel } from '@torc/node/pubsub/keyspace-events';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { describeDenial } from '../../acl/access-check.ts';
 import { CATEGORIES, asciiLowerCase } from '../../acl/command-catalog.ts';
@@ -20,6 +21,7 @@ import { defineAsyncCommandHandlers } from '../../keys/walk.ts';
 import { renderError } from '../../render.ts';
 import { clampToSafeInteger } from '../../values/int64.ts';
 import type { AdminCall, AdminContainerCommand, AdminCommandServices } from '../admin-server.ts';
+import { REDACTED } from '../info/slow-log.ts';
 import { changeUsers } from './change-users.ts';
 
 const FOR_ALL = ['noscript', 'loading', 'stale'] as const;
@@ -192,7 +194,10 @@ function aclLog(call: AdminCall): void {
   reply.array(entries.length);
   for (const { count, reason, context, object, username, atMs, clientInfo } of entries) {
     reply.map(7);
-    const fields = { count, reason, context, object: latin1Bytes(object), username: latin1Bytes(username) };
+    // A key, or the channel of its events, is logged truncated and without its database, so it cannot be checked.
+    const namesKey = reason === 'key' || (reason === 'channel' && isKeyspaceEventChannel(latin1Bytes(object)));
+    const shown = namesKey && !call.session.readsAllData ? REDACTED : object;
+    const fields = { count, reason, context, object: latin1Bytes(shown), username: latin1Bytes(username) };
     for (const part of [...Object.entries(fields).flat(), 'age-seconds']) reply.value(part);
     // Encode the age of the ACL LOG entry by hand. It is the only RESP3 double that Torc sends.
     if (reply.protocol === 3) reply.raw(asciiBytes(`,${access.ageOf(atMs)}\r\n`));

@@ -22,17 +22,16 @@ export type HealthReportDetailsByNode = ReadonlyMap<string, MemberHealthReportDe
 export function clusterActivityVisibleToUser(
   rights: CompiledAclRights,
   details: HealthReportDetailsByNode,
-  databases: readonly number[],
 ): Pick<DashboardSnapshot, 'hotKeys' | 'contention' | 'slowCommands' | 'unknownCommands' | 'autoscaler'> {
   // The slow log truncates arguments and omits the database, so its entries cannot be checked key by key.
-  const readsAllKeys = databases.every((db) => rights.readable(db) === undefined);
+  const { readsAllData } = rights;
   const statuses = Array.from(details.values(), ({ status }) => status);
   return {
     contention: contentionWarnings(statuses, (db) => rights.readable(db) === undefined),
     hotKeys: rights.allows('torc.hot') ? hotKeys(details, rights) : null,
-    slowCommands: rights.allows('slowlog|get') ? slowCommands(details, readsAllKeys) : null,
+    slowCommands: rights.allows('slowlog|get') ? slowCommands(details, readsAllData) : null,
     // A broken client may send a key or a value in place of a command's name.
-    unknownCommands: readsAllKeys ? unknownCommands(details) : null,
+    unknownCommands: readsAllData ? unknownCommands(details) : null,
     autoscaler: rights.allows('torc.autoscale') ? autoscaler(details) : null,
   };
 }

@@ -36,7 +36,7 @@ export function streamStatusFeed(
     const snapshot = rights.allows('torc.status')
       ? {
           ...overview,
-          ...clusterActivityVisibleToUser(rights, details, databases),
+          ...clusterActivityVisibleToUser(rights, details),
           shardingFindings: shardingIncompatibilitiesForUser(rights, info.node),
           databases: rights.allows('torc.db|list') ? summaries : null,
         }

@@ -207,7 +207,7 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
   /** Returns a new subscriber that fills the connection's inbox. */
   newSubscriber(): Subscriber {
     const { inboxes } = this.#host;
-    return inboxes.subscriberOf((this.inbox ??= inboxes.open(this)), this);
+    return inboxes.subscriberOf((this.inbox ??= inboxes.open(this)), this.#connection.session);
   }
 
   /** Adds an encoded message to the connection's inbox. */

@@ -4,6 +4,7 @@
  */
 import type { ByteRange } from '@torc/base/byte-range';
 import type { Clock } from '@torc/base/ports/clock';
+import type { Session } from '@torc/commands/session';
 import { Subscriber } from '@torc/node/pubsub/subscriptions';
 import { MessageEncoder } from './message-encoder.ts';
 import { SubscriberInbox, type SubscriberInboxDeps, type SubscriberConnectionOutput } from './inbox.ts';
@@ -31,11 +32,11 @@ export class SubscriberInboxes implements SubscriberInboxDeps {
     return inbox;
   }
 
-  /** Creates a subscriber that fills the inbox of a connection. */
-  subscriberOf(inbox: SubscriberInbox, { reply }: SubscriberConnectionOutput): Subscriber {
-    return new Subscriber((message, pattern) =>
-      this.add(inbox, this.#encoder.encode(message, pattern, reply.protocol)),
-    );
+  /** Creates a subscriber that fills the inbox of a connection with the messages that its user may see. */
+  subscriberOf(inbox: SubscriberInbox, session: Pick<Session, 'reply' | 'maySee'>): Subscriber {
+    return new Subscriber((message, pattern) => {
+      if (session.maySee(message)) this.add(inbox, this.#encoder.encode(message, pattern, session.reply.protocol));
+    });
   }
 
   add(inbox: SubscriberInbox, frame: ByteRange): void {
