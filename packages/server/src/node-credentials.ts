@@ -1,12 +1,14 @@
 /** A node's certificates and peer secrets. After `watch`, changed files are reloaded and the reloads are logged. */
 import type { NodeLog } from './log/node-log.ts';
 import { type PeerAuthOptions, loadPeerCredentials, type PeerCredentials } from './peer-auth/peer-credentials.ts';
+import { RingPassword } from './peer-auth/ring-password.ts';
 import type { Certificates } from './tls/certificates.ts';
 import { loadNodeCertificates, type TlsOptions, watchCertificates } from './tls/node-tls.ts';
 
 export class NodeCredentials {
   readonly certificates: Certificates | undefined;
   readonly peers: PeerCredentials;
+  readonly password: RingPassword = new RingPassword();
   readonly #options: TlsOptions;
 
   /**
@@ -16,7 +18,8 @@ export class NodeCredentials {
   constructor(options: TlsOptions & PeerAuthOptions, node: string | undefined) {
     this.#options = options;
     this.certificates = loadNodeCertificates(options, options.tlsCluster === true ? node : undefined);
-    this.peers = loadPeerCredentials(options, this.certificates);
+    const peers = loadPeerCredentials(options, this.certificates);
+    this.peers = peers.methods.includes('none') ? { ...peers, password: this.password } : peers;
   }
 
   watch(log: NodeLog): void {

@@ -1,4 +1,7 @@
-/** Secure by default: a node listens on a non-loopback address only if clients and peers must authenticate. */
+/**
+ * Secure by default: a node listens on a non-loopback address only if clients and peers must authenticate. Users can
+ * lose their passwords later, so protected mode also applies to each connection (`ClientAuthenticator`).
+ */
 import { isLoopback } from './net/loopback.ts';
 import { type UserSettings, loadUsersReadOnly } from './open-users.ts';
 import { type PeerAuthOptions, peerAuthMethods } from './peer-auth/peer-credentials.ts';
@@ -31,17 +34,22 @@ export class UnsafeBindError extends Error {
   }
 }
 
+/** Whether clients on other machines need a password. They do not if all client ports require a certificate. */
+export function isProtectedMode(options: SecurityOptions, port: number): boolean {
+  const { tlsPort, tlsAuthClients = 'yes' } = options;
+  const needsCertificate = port !== 0 && tlsPort === port && tlsAuthClients === 'yes';
+  return !needsCertificate && options.allowsOpenClients !== true && options.insecure !== true;
+}
+
 /** Throws an `UnsafeBindError` if the node would be reachable from other machines without authentication. */
 export function requireSecureBind(options: SecurityOptions, exposure: NetworkExposure): void {
   if (options.insecure === true) return;
-  const { tlsPort, tlsAuthClients = 'yes', metricsHost } = options;
+  const { metricsHost } = options;
   const { bind, port, isMember } = exposure;
   const open = bind.find((host) => !isLoopback(host));
   const seen = open ?? (metricsHost === undefined || isLoopback(metricsHost) ? undefined : metricsHost);
-  const needsCertificate = port !== 0 && tlsPort === port && tlsAuthClients === 'yes';
   const problems: string[] = [];
-  const isChecked = !needsCertificate && options.allowsOpenClients !== true;
-  if (seen !== undefined && isChecked && !loadUsersReadOnly(options).needsPassword) {
+  if (seen !== undefined && isProtectedMode(options, port) && !loadUsersReadOnly(options).needsPassword) {
     problems.push(
       `other machines can reach ${seen}, and clients need no password: set --requirepass-file, or an --aclfile in which every user has a password, or --tls-port ${port || 'PORT'} with --tls-auth-clients yes`,
     );

@@ -32,10 +32,10 @@ import { NodeLog } from './log/node-log.ts';
 import { LogThrottle } from './log/log-throttle.ts';
 import { isLoopback } from './net/loopback.ts';
 import { NodeCredentials } from './node-credentials.ts';
-import { loadAclAuthenticator } from './open-users.ts';
+import { loadAclAuthenticator, loadUsersReadOnly } from './open-users.ts';
 import { errorCodeOf } from './process/error-code.ts';
 import { EventLoopUtilization } from './process/event-loop-utilization.ts';
-import { type SecurityOptions, requireSecureBind } from './secure-bind.ts';
+import { isProtectedMode, type SecurityOptions, requireSecureBind } from './secure-bind.ts';
 import { NodeRuntime, type NodeRuntimeOptions } from './runtime.ts';
 import { ScriptThreads } from './scripts/script-threads.ts';
 import { RespServer } from './resp/resp-server.ts';
@@ -209,7 +209,7 @@ export class TorcServer {
       credentials.watch(log);
       const { ports } = runtime;
       requireIntactDirectory({ ports, salvage: options.salvage === true, hasMemberList: peering !== undefined });
-      const enrolled = await peers?.enrol(ports);
+      const enrolled = await peers?.enrol(ports, loadUsersReadOnly(options));
       if (enrolled === undefined) requireNonMemberDirectory(ports.disk);
       else runtime.peers = enrolled.topology.members.length - 1;
       const ringWatch = peers ? undefined : await watchForRing(options, credentials, runtime);
@@ -220,7 +220,7 @@ export class TorcServer {
       const serving = toRespServerOptions(placed, runtime, credentials.certificates);
       const libraries = new Libraries({ wallMs: () => ports.clock.wallMs(), disk: ports.disk });
       const { users } = access;
-      if (ringWatch !== undefined) ringWatch.users = users;
+      credentials.password.users = users;
       const start = peers && enrolled && new MemberStart({ runtime, peers, enrolled, users, options });
       const documents = { users: users.document, functions: libraries.document };
       const { node, member } = await openNode(runtime, options, enrolled, { ...documents, diskListener: start });
@@ -340,7 +340,7 @@ export class TorcServer {
       await writeMembers(runtime.ports.disk, peering);
       isDecided = true;
       const begin = await resp.node.prepareRing(
-        joinRing(applyServeOptionsToMembership(await peers.enrol(runtime.ports), options, documents)),
+        joinRing(applyServeOptionsToMembership(await peers.enrol(runtime.ports, users), options, documents)),
       );
       // Wait for any running FLUSHALL to finish before the node becomes a ring member. That command started in
       // standalone mode, so its writes would bypass replication.
@@ -482,6 +482,7 @@ export function toRespServerOptions(
     port,
     certificates,
     tls: clientTlsSettings(options, certificates, runtime.log),
+    isProtectedMode: isProtectedMode(options, port),
     connectionRate,
     tlsConnectionRate,
     unixSocket: options.unixSocket,

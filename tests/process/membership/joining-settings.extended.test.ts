@@ -85,9 +85,9 @@ test(
   },
 );
 
-test("the founders' flags and password hold for a member that has none", LIMIT, async () => {
+test("the founders' flags hold for a member that has only their password", LIMIT, async () => {
   await using ring = await TorcRing.start({ nodes: 2, flags: ['--partitions', '16', ...CACHE, ...PASSWORD] });
-  const n3 = await ring.join('n3');
+  const n3 = await ring.join('n3', ...PASSWORD);
   assert.match(await ask(n3, 'PING'), /NOAUTH/);
   const { text } = await ring.run(`TORC_PASSWORD=sesame torc info memory --port ${n3.port}`);
   assert.match(text, /allkeys-lru/);

@@ -28,7 +28,7 @@ const MAX_KEEP_ALIVE_MS = 900_000;
 const JOINT_READ = { attempts: 4, delayMs: 500 };
 
 /** The errors that a retry cannot fix. */
-const PERMANENT = /^(ERR|NOPERM|NOAUTH|DISKFULL|SIBLINGS|REFUSED invalid:) /;
+const PERMANENT = /^(ERR|NOPERM|NOAUTH|DENIED|DISKFULL|SIBLINGS|REFUSED invalid:) /;
 
 export type Words = readonly (string | Uint8Array)[];
 

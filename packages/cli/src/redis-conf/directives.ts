@@ -87,7 +87,7 @@ const APPLIED: readonly AppliedRow[] = [
   applied('port', 'port', { note: '0 closes the port, and needs `tls-port` or `unixsocket`.' }),
   applied('bind', 'bind', { note: 'An address that begins with `-` is optional. `*` and `::*` are all addresses.' }),
   applied('protected-mode', 'protected-mode', {
-    note: 'With `yes`, a node that other machines could reach without a password does not start.',
+    note: 'With `yes`, a node that other machines could reach without a password does not start, and one that loses its password refuses them.',
   }),
   applied('unixsocket', 'unixsocket', { isPath: true }),
   applied('unixsocketperm', 'unixsocketperm'),

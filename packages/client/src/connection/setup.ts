@@ -33,5 +33,5 @@ export function connectionSetupOf({ user, password, tls }: Credentials, bucket: 
 
 /** Whether an error reply is an authentication or permission failure. */
 export function isAuthError(text: string): boolean {
-  return /^(NOAUTH|WRONGPASS|NOPERM|ERR AUTH) /.test(text);
+  return /^(NOAUTH|WRONGPASS|NOPERM|DENIED|ERR AUTH) /.test(text);
 }

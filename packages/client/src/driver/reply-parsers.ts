@@ -10,6 +10,7 @@ import type { ScriptValue } from '../api/script-value.ts';
 
 const CODES: Readonly<Record<string, TorcErrorCode>> = {
   NOAUTH: 'denied',
+  DENIED: 'denied',
   NOPERM: 'denied',
   DISKFULL: 'full',
   OOM: 'full',

@@ -197,7 +197,7 @@ export class RingEndpoints {
     const reply = await this.#askSlots(endpoint, call);
     const isFirst = this.#table === undefined && !this.#isStandalone;
     if (reply instanceof ErrorReply) {
-      if (reply.code === 'NOAUTH') this.#refusal = reply.text;
+      if (reply.code === 'NOAUTH' || reply.code === 'DENIED') this.#refusal = reply.text;
       if (reply.code !== 'NOPERM') throw new TorcError('unavailable', reply.text);
       if (isFirst) await this.#probeLevels(endpoint, call);
       this.#isSlotTableDenied = true;

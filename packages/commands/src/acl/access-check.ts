@@ -5,6 +5,7 @@
 import { latin1Text } from '@torc/base/bytes';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
+import type { Session } from '../session.ts';
 import { queuedTransactionCalls } from '../table/keys.ts';
 import { CommandPermissions } from './command-permissions.ts';
 import type { AclUserWithRights, PermissionDenial, RequiredPermissions } from './rights.ts';
@@ -12,6 +13,15 @@ import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION } from './user.ts';
 
 /** ACL LOG truncates a key or channel to this length. */
 const LOGGED_KEY_BYTES = 256;
+
+export const PROTECTED_MODE_PROBLEM =
+  'Torc is running in protected mode: clients on other machines must log in as a user that has a password. Set one over the loopback interface, with CONFIG SET requirepass or ACL SETUSER, or restart the node with --protected-mode no';
+
+/** Returns the error reply for a client that protected mode keeps out. As in Redis, its connection then ends. */
+export function denyClient(session: Session): string {
+  session.closing = true;
+  return `DENIED ${PROTECTED_MODE_PROBLEM}`;
+}
 
 /** Returns the error reply, or `undefined` if the command may run. A denial is recorded in the ACL log. */
 export function permissionErrorOf(call: Call, command: Command): string | undefined {
@@ -45,7 +55,7 @@ function refusalOf(call: Call, command: Command, db: number): string | undefined
   const { args, session } = call;
   if (session.account?.rights.hasAllButChannels === true && command.channels === undefined) return undefined;
   if (command.flags.includes('no_auth')) return undefined;
-  if (session.account === undefined) return 'NOAUTH Authentication required.';
+  if (session.account === undefined) return session.isDenied ? denyClient(session) : 'NOAUTH Authentication required.';
   const denial = checkAndLogDenial(call, session.account, command, db);
   if (denial === undefined) return undefined;
   const lacksEveryKey = denial.reason === 'key' && denial.key === undefined;

@@ -77,6 +77,8 @@ interface ServerSettings {
   /** The sync policy, as a value of Redis's `appendfsync`. */
   readonly sync: 'always' | 'everysec';
   readonly debugAllowed: boolean;
+  /** Whether clients on other machines may act only as users that have a password. */
+  readonly isProtectedMode: boolean;
   /** False with `--cluster-enabled no`: the node presents itself as a single Redis server. */
   readonly clusterEnabled: boolean;
   /** True only with an explicit `--cluster-enabled yes`. */

@@ -13,6 +13,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   EXECABORT: 'A transaction did not run, because one of its commands was rejected.',
   IOERR: 'A disk read failed.',
   MOVED: 'A cluster client was sent to another node.',
+  DENIED: 'Protected mode refused a client on another machine, because its user has no password.',
   NOAUTH: 'The connection has not authenticated.',
   NOPERM: 'The user may not use the command or the key. ACL LOG has the details.',
   NOSCRIPT: 'The node did not know a script yet. Clients then send it.',

@@ -142,3 +142,8 @@ export function decodeVoteFile(bytes: Uint8Array | undefined): Vote {
     throw new DamageError(VOTE_FILE, 0, error.message);
   }
 }
+
+/** Returns the boots on a member's disk, newest last. Throws a `DamageError` or a `DiskError`. */
+export function readOwnBoots(disk: Disk, actor: number): OwnBootHistory['all'] {
+  return new OwnBootHistory(new AtomicFile(disk, OWN_BOOT_HISTORY_FILE), actor).all;
+}

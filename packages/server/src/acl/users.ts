@@ -25,7 +25,7 @@ import { type UserStore, RuleError, UnconfirmedUsersChange, UsersError } from '@
 import { type ChangeSource, type DocumentStorage, SharedDocument } from '@torc/node/documents/shared-document';
 import type { SharedDocumentExchange } from '@torc/ring/documents/shared-document-exchange';
 import { parseAclFile, readAclFile, writeAclFile } from './acl-file.ts';
-import { acceptsPassword } from './passwords.ts';
+import { acceptsPassword, hashPassword } from './passwords.ts';
 import { applyRules } from './rules.ts';
 import {
   aclSettingsDigestsOf,
@@ -86,6 +86,12 @@ type Plan = () => { readonly edits: Edits; readonly imported?: AclSettingsDigest
  */
 type Watcher = (names: readonly string[], cause: ChangeSource) => void;
 
+/** What a users document demands of a node that wants to be a peer. */
+interface PeerAccess {
+  readonly isOpen: boolean;
+  readonly keys: readonly string[];
+}
+
 type Exchange = Pick<SharedDocumentExchange, 'actor' | 'backOff' | 'caughtUp' | 'readMajority' | 'writeMajority'>;
 
 export class Users implements UserStore {
@@ -97,6 +103,7 @@ export class Users implements UserStore {
   readonly #configured: UsersDocument;
   /** The entries from which the accounts were built: the stored ones, and those that apply only on this node. */
   #effective: UsersDocument = new Map();
+  readonly #peerAccess = new WeakMap<UsersDocument, PeerAccess>();
   #exchange: Exchange | undefined;
   /** In a ring, changes wait for each other, so that they do not compete for claims. */
   #lastChange: Promise<unknown> = Promise.resolve();
@@ -161,6 +168,17 @@ export class Users implements UserStore {
   /** Whether `default` is the only user, and needs no password. */
   get isUnused(): boolean {
     return this.#accounts.size === 1 && !this.needsPassword;
+  }
+
+  /** Whether the ring's users include an administrator who needs no password. Users of this node alone do not count. */
+  get isRingOpen(): boolean {
+    return this.#peerAccessOf(this.#stored.document).isOpen;
+  }
+
+  /** The password hashes of the administrators in this node's settings and in the ring (`RingPassword`). */
+  get administratorKeys(): readonly string[] {
+    const [configured, stored] = [this.#peerAccessOf(this.#configured), this.#peerAccessOf(this.#stored.document)];
+    return [...new Set([...configured.keys, ...stored.keys])];
   }
 
   /** The lines of ACL LIST. */
@@ -266,6 +284,23 @@ export class Users implements UserStore {
   #isAdministrator(user: User): boolean {
     const rights = new CompiledAclRights(user, this.#deps.catalog);
     return canLogIn(user) && ADMINISTRATOR_COMMANDS.some((command) => rights.allows(command));
+  }
+
+  #peerAccessOf(document: UsersDocument): PeerAccess {
+    const known = this.#peerAccess.get(document);
+    if (known !== undefined) return known;
+    const rules = [...document.values()].flatMap((entry) => entry.rules ?? []).sort();
+    const users = rules.map((text) => this.#parseRules(text));
+    if (!document.has(DEFAULT_USER)) users.push(INITIAL_DEFAULT_USER);
+    const administrators = users.filter((user) => this.#isAdministrator(user));
+    // Without an administrator, only the settings change the users, so a peer proves that it has the same ones.
+    const keys =
+      administrators.length === 0
+        ? [hashPassword(Buffer.from(rules.join('\n'), 'latin1'))]
+        : administrators.flatMap(({ hashes }) => hashes);
+    const access = { isOpen: administrators.some(({ isNopass }) => isNopass), keys };
+    this.#peerAccess.set(document, access);
+    return access;
   }
 
   #change(plan: Plan): Promise<readonly string[]> {

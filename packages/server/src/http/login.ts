@@ -3,6 +3,7 @@
  * password or `user:password`. Unlike a RESP connection, an HTTP connection loses its user when the password changes.
  */
 import { timingSafeEqual } from 'node:crypto';
+import { PROTECTED_MODE_PROBLEM } from '@torc/commands/acl/access-check';
 import { DEFAULT_USER, type User } from '@torc/commands/acl/user';
 import type { Session } from '@torc/commands/session';
 import type { ClientAuthenticator } from '@torc/commands/admin/clients/client-authenticator';
@@ -26,12 +27,14 @@ export class HttpSessionAuthenticator {
 
   /**
    * Without a header, or with wrong credentials, the session becomes as new. Wrong credentials are recorded, and the
-   * result is then a promise that resolves when the refusal may be sent.
+   * result is then a promise that resolves when the refusal may be sent. Throws an `HttpError` if protected mode
+   * forbids the user.
    */
   apply(authorization: string | undefined): Promise<void> | undefined {
     const [access, session] = [this.#access, this.#session];
     if (authorization === undefined) {
       access.begin(session);
+      this.#checkProtectedMode(DEFAULT_USER);
       return undefined;
     }
     const header = Buffer.from(authorization, 'latin1');
@@ -39,6 +42,7 @@ export class HttpSessionAuthenticator {
     const { name, password } = credentialsOf(authorization);
     if (!access.logIn(session, name, password)) {
       access.begin(session);
+      this.#checkProtectedMode(name);
       return access.failedLoginDelay(session, name, password) ?? Promise.resolve();
     }
     this.#accepted = { header, user: session.account?.user };
@@ -50,7 +54,11 @@ export class HttpSessionAuthenticator {
     const { users } = this.#access;
     if (authorization === undefined) return users.default.user.isOn && users.default.user.isNopass;
     const { name, password } = credentialsOf(authorization);
-    return users.authenticate(name, password) !== undefined;
+    return users.authenticate(name, password) !== undefined && !this.#access.isProtectedFrom(this.#session, name);
+  }
+
+  #checkProtectedMode(name: string): void {
+    if (this.#access.isProtectedFrom(this.#session, name)) throw new HttpError('DENIED', PROTECTED_MODE_PROBLEM);
   }
 
   #isAccepted(header: Buffer): boolean {

@@ -9,7 +9,13 @@ import { PROTOCOL_ERROR, COMMAND_READY, RespDecoder } from '@torc/wire/resp/deco
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { type ClientPortOptions, ClientPortListeners } from '../net/client-ports.ts';
 import { SystemClock } from '../ports/clock-system.ts';
-import { encodeJoinAnswer, JoinRefusal, type JoinAnswer, joinRefusalReplyText } from './join-answer.ts';
+import {
+  encodeJoinAnswer,
+  JoinRefusal,
+  type JoinAnswer,
+  joinRefusalReplyText,
+  redirectToPeerPortError,
+} from './join-answer.ts';
 import { type PeerListEntry, parseMember } from '../settings/peer-list.ts';
 
 /** Maximum number of open connections. Further ones are closed immediately. */
@@ -34,6 +40,8 @@ export class BootstrapServer {
    */
   node: JoinRequestHandler | undefined;
   port = 0;
+  /** If set, joining nodes are sent to this peer port, where they can prove the ring's password. */
+  joinsAtPeerPort: number | undefined;
   readonly #clock = new SystemClock();
   readonly #ports: ClientPortListeners;
   readonly #takesJoins: boolean;
@@ -100,10 +108,17 @@ export class BootstrapServer {
 
   #answer({ bytes, starts, ends, count }: RespDecoder, reply: ReplyBuffer): void {
     const word = (at: number): string => printableText(bytes, starts[at], ends[at]);
-    if (this.node === undefined || count !== 2 || word(0).toUpperCase() !== 'TORC.JOIN') {
-      return reply.error(`LOADING this node is not in a cluster yet: ${this.node?.waitsFor ?? 'starting'}`);
+    const { node } = this;
+    if (node === undefined || count !== 2 || word(0).toUpperCase() !== 'TORC.JOIN') {
+      return reply.error(`LOADING this node is not in a cluster yet: ${node?.waitsFor ?? 'starting'}`);
     }
-    writeJoinReply(this.#takesJoins ? this.node : { answer: refuseUnauthenticated }, word(1), reply);
+    writeJoinReply({ answer: (asker) => this.#answerJoin(node, asker) }, word(1), reply);
+  }
+
+  #answerJoin(node: JoinRequestHandler, asker: PeerListEntry): JoinAnswer {
+    if (!this.#takesJoins) refuseUnauthenticated();
+    if (this.joinsAtPeerPort !== undefined) throw redirectToPeerPortError(asker.node, this.joinsAtPeerPort);
+    return node.answer(asker);
   }
 }
 

@@ -31,6 +31,7 @@ import { describeHolder } from '../directory/lock-holder.ts';
 import type { NodeLog } from '../log/node-log.ts';
 import { peerRefusalLogger } from '../log/peer-refusals.ts';
 import { NodeCredentials } from '../node-credentials.ts';
+import { loadUsersReadOnly } from '../open-users.ts';
 import { PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { FsDisk } from '../ports/disk-fs.ts';
 import { PeerPort } from '../ports/transport-tcp.ts';
@@ -39,7 +40,7 @@ import { clientTlsSettings } from '../tls/node-tls.ts';
 import { type JoinSuccess, RingJoinRetryLoop } from './ring-join-retry-loop.ts';
 import { BootstrapServer } from './bootstrap-server.ts';
 import { BootstrapNodeRegistry } from './bootstrap-registry.ts';
-import { joinAdmittedAnswer, replyTextForJoinRequest, JoinRefusal } from './join-answer.ts';
+import { joinAdmittedAnswer, replyTextForJoinRequest, JoinRefusal, PASSWORD_REFUSAL } from './join-answer.ts';
 import { readMembers, type StoredMembers, writeMembers } from '../directory/members-file.ts';
 import { parseAddress } from '../settings/node-address.ts';
 import { type AddressOptions, hostToAdvertise, ownAddress, type OwnAddress } from '../settings/own-address.ts';
@@ -172,6 +173,9 @@ async function waitForAll(
 ): Promise<Formed | undefined> {
   const { how, waits, log } = options;
   const credentials = new NodeCredentials(options, options.own.node);
+  credentials.password.users = loadUsersReadOnly(options);
+  // Only the founder's users become those of the ring.
+  const needsPassword = 'expect' in how && credentials.password.isRequired;
   const ports = await openPorts(options, credentials);
   const { own, address, server, peerPort } = ports;
   const end = new AbortController();
@@ -187,16 +191,18 @@ async function waitForAll(
         ? undefined
         : new RingJoinRetryLoop({ own, asked, others, freeBytes, settings, log, dialer, signal: end.signal });
     server.node = joiner;
+    if (needsPassword) server.joinsAtPeerPort = address.advertised.peerPort;
     let ringCall: RingCall | undefined;
-    peerPort.authenticator.onRequest = (from, line, isByName) => {
+    peerPort.authenticator.onRequest = (from, line, isByName, hasProof) => {
       const question = parsePeerRequest(line);
       ringCall ??= ringCallOf(from, question, isByName);
       if (question?.kind === 'describe')
         return joiner && encodeJoinCandidate({ member: own, freeBytes: freeBytes(), settings });
       if (question?.kind === 'roll-call' && question.address !== undefined) joiner?.onContacted(question.address);
-      return question?.kind === 'join' && server.node
-        ? replyTextForJoinRequest(server.node.answer, question.member, from)
-        : undefined;
+      if (question?.kind !== 'join' || server.node === undefined) return undefined;
+      return needsPassword && !hasProof
+        ? PASSWORD_REFUSAL
+        : replyTextForJoinRequest(server.node.answer, question.member, from);
     };
     const create = async (bootstrap: Bootstrap): Promise<JoinSuccess> => {
       const [ring] = await Promise.all([

@@ -60,6 +60,12 @@ export class JoinRefusal extends Error {
   }
 }
 
+export const PASSWORD_PROBLEM =
+  "the ring has a password, and this node lacks it: start it with the current password of one of the ring's administrators, in --requirepass-file or --aclfile";
+
+/** The reply to a node that has not proved the ring's password. */
+export const PASSWORD_REFUSAL: string = `-REFUSED ${PASSWORD_PROBLEM}`;
+
 /** Returns the reply text, with a leading `-` for an error. `from` is the sender's authenticated name. */
 export async function replyTextForJoinRequest(
   answer: (asker: PeerListEntry) => JoinAnswer | Promise<JoinAnswer>,

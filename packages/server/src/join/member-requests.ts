@@ -6,7 +6,7 @@ import type { Endpoint, MemberAddress } from '@torc/base/address';
 import { areCompatible, incompatibilityText, PROTOCOL, protocolFeatures } from '@torc/base/protocol';
 import { sendOneRespCommand, AskError } from '../net/ask-server.ts';
 import { DialError, type PeerDialer } from '../peer-auth/peer-dialer.ts';
-import { JoinRefusal, parsePeerPortRedirect } from './join-answer.ts';
+import { JoinRefusal, parsePeerPortRedirect, PASSWORD_PROBLEM, PASSWORD_REFUSAL } from './join-answer.ts';
 import { isPort } from '../settings/node-address.ts';
 import { type PeerListEntry, memberText } from '../settings/peer-list.ts';
 import {
@@ -84,14 +84,31 @@ export async function sendJoinRequest(
       member,
       features: protocolFeatures(),
     } satisfies PeerRequest);
-    return (await withRequestTimeout(signal, (limit) => dialer.ask({ host, port }, question, limit))).answer;
+    return (await withRequestTimeout(signal, (limit) => dialer.ask({ host, port }, question, limit, 'first'))).answer;
   } catch (error) {
     if (!(error instanceof DialError)) throw error;
+    if (error.failure === 'needs-password') throw new JoinRefusal('refused', PASSWORD_PROBLEM);
     if (error.failure !== 'not-a-member') throw new AskError(error.message);
     throw new JoinRefusal(
       'refused',
       `${host}:${respPort} runs a release that cannot add members: upgrade the ring first`,
     );
+  }
+}
+
+/** Whether the member at this address refuses this node for lack of the ring's password. One that is down does not. */
+export async function lacksPasswordOf(
+  dialer: PeerDialer,
+  member: Pick<PeerListEntry, 'node' | 'host' | 'peerPort'>,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const place = { host: member.host, port: member.peerPort, node: member.node };
+  const question = JSON.stringify({ kind: 'check-password' } satisfies PeerRequest);
+  try {
+    return (await dialer.ask(place, question, signal, 'first')).answer === PASSWORD_REFUSAL;
+  } catch (error) {
+    if (!(error instanceof DialError)) throw error;
+    return error.failure === 'needs-password';
   }
 }
 
@@ -108,7 +125,7 @@ async function requireCompatibleRing(endpoint: Endpoint): Promise<void> {
 async function joinViaClientPort(endpoint: Endpoint, member: string): Promise<string> {
   try {
     const reply = await sendOneRespCommand(endpoint, ['TORC.JOIN', member], { waitMs: REQUEST_TIMEOUT_MS });
-    return /^-(NOAUTH|NOPERM) /.test(reply) ? '' : reply;
+    return /^-(NOAUTH|NOPERM|DENIED) /.test(reply) ? '' : reply;
   } catch (error) {
     // If the server accepted the connection and then closed it, assume that the port requires TLS.
     if (!(error instanceof AskError && error.wasReached)) throw error;

@@ -15,18 +15,22 @@ import {
 import type { RingApi, Topology } from '@torc/control/ring-api';
 import type { JoinRingOptions, RingMember } from '@torc/control/member';
 import type { NodePorts } from '@torc/node/compose';
+import { readOwnBoots } from '@torc/ring/membership/cluster-files';
 import type { FalseRingError } from '@torc/ring/membership/false-ring';
 import { readIdentity } from '@torc/ring/membership/identity-file';
 import { RingCallPolicy } from '@torc/ring/membership/ring-call-policy';
 import { manifestNumbers } from '@torc/storage/commit-log/names';
 import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
+import type { Users } from '../acl/users.ts';
 import type { NodeLog } from '../log/node-log.ts';
 import { peerRefusalLogger } from '../log/peer-refusals.ts';
+import { handshakeRefusalText } from '../peer-auth/handshake.ts';
 import type { PeerCredentials } from '../peer-auth/peer-credentials.ts';
 import { PeerDialer, type PeerEndpoint } from '../peer-auth/peer-dialer.ts';
 import { PeerPort, tcpTransport } from '../ports/transport-tcp.ts';
 import { PeerTraffic } from '../transport/peer-connection.ts';
-import { replyTextForJoinRequest } from './join-answer.ts';
+import { PASSWORD_PROBLEM, PASSWORD_REFUSAL, replyTextForJoinRequest } from './join-answer.ts';
+import { lacksPasswordOf } from './member-requests.ts';
 import { addressText } from '../settings/node-address.ts';
 import { type AddressOptions, ownAddress, type OwnAddress } from '../settings/own-address.ts';
 import {
@@ -104,6 +108,8 @@ export class PeerNetwork {
   readonly #refused: ReturnType<typeof peerRefusalLogger>;
   #addressExchange: MemberAddressExchange | undefined;
   #hasLoggedOtherRing = false;
+  /** The current boot is among them once the node is open. */
+  #readOwnBoots = (): ReturnType<typeof readOwnBoots> => [];
   /** Whether the call of another ring would stop this node now. */
   #stopsOnCall = (): boolean => false;
   #onFalseRing: ((error: FalseRingError) => void) | undefined;
@@ -138,12 +144,16 @@ export class PeerNetwork {
   /**
    * Records this node's ring membership in a new data directory, or verifies the membership stored in an existing one.
    * Rejects if the directory belongs to another node, or if this member is already running elsewhere.
+   * `users` supply the password that this node proves meanwhile.
    */
-  async enrol(ports: NodePorts): Promise<JoinRingOptions> {
+  async enrol(ports: NodePorts, users: Users): Promise<JoinRingOptions> {
     const { clock, disk } = ports;
     const { members: founders, node, role, seed } = this.#peering;
+    const { password } = this.#dialer.credentials;
+    if (password !== undefined) password.users = users;
     this.#noteStoreAge(ports);
     const call = await this.#callOfOwnRing(disk);
+    await this.#requirePassword(disk, call);
     const { identity, topology } = await enrolDataDirectory(disk, await this.#enrolOptions(disk, call?.clusterId));
     const [port, dialer, log] = [this.port, this.#dialer, this.#log];
     const newest = (): Topology => this.#serving?.member.ring.topology ?? topology;
@@ -159,9 +169,10 @@ export class PeerNetwork {
       log,
     });
     this.#addressExchange = addressExchange;
+    this.#readOwnBoots = () => readOwnBoots(disk, identity.actor);
     await requireNoDuplicate(addressExchange, node, this.own.advertised);
     addressExchange.announce(this.own.advertised);
-    port.authenticator.onRequest = (from, line, isByName) => this.#answer(from, line, isByName);
+    port.authenticator.onRequest = (...request) => this.#answer(...request);
     const book = (name: string): PeerEndpoint | undefined => {
       const address = addressExchange.addresses.of(name);
       return address && { host: address.host, port: address.peerPort, node: name };
@@ -208,6 +219,7 @@ export class PeerNetwork {
       ...admission,
     });
     this.#serving = { member, changes };
+    this.#dialer.credentials.password?.serve(member, this.#readOwnBoots());
     this.#onFalseRing = onFalseRing;
     addressExchange.nodeState = () => ({
       timeMs: member.node.wallMs(),
@@ -233,6 +245,15 @@ export class PeerNetwork {
     this.#onFalseRing = undefined;
     this.choice.close();
     await this.#addressExchange?.close();
+  }
+
+  /** The ring would refuse this node's connections anyway. An early error says why, and leaves the directory empty. */
+  async #requirePassword(disk: Disk, call: RingCall | undefined): Promise<void> {
+    if (this.#dialer.credentials.password === undefined || readIdentity(disk) !== undefined) return;
+    const listed = this.#peering.members.filter(({ node }) => node !== this.node);
+    const others = call === undefined ? listed : [{ ...call.address, node: call.peer }];
+    const checks = others.map((member) => lacksPasswordOf(this.#dialer, member, AbortSignal.timeout(TIMEOUT_MS)));
+    if ((await Promise.all(checks)).includes(true)) throw new MembershipError(PASSWORD_PROBLEM);
   }
 
   /**
@@ -268,7 +289,7 @@ export class PeerNetwork {
     return { ...(await this.choice.choose(disk, callerClusterId)), ...soleFounder };
   }
 
-  #answer(from: string, line: string, isByName: boolean): string | undefined | Promise<string> {
+  #answer(from: string, line: string, isByName: boolean, hasProof: boolean): string | undefined | Promise<string> {
     const question = parsePeerRequest(line);
     if (question?.kind === 'roll-call') {
       // Only a running member sends its address. A new node sends none when it asks which ring is running.
@@ -277,7 +298,12 @@ export class PeerNetwork {
       return this.#addressExchange?.answer(from, question);
     }
     const changes = this.#serving?.changes;
-    if (question?.kind !== 'join' || changes === undefined) return undefined;
+    if (changes === undefined || (question?.kind !== 'join' && question?.kind !== 'check-password')) return undefined;
+    if (!hasProof && this.#dialer.credentials.password?.isRequired === true) {
+      this.#onAuthFailure(from, handshakeRefusalText('needs-password'));
+      return PASSWORD_REFUSAL;
+    }
+    if (question.kind === 'check-password') return '{}';
     return replyTextForJoinRequest(
       (asker) => changes.admit(asker, question.freeBytes, question),
       question.member,

@@ -23,6 +23,8 @@ export interface JoinerDescription extends SupportedPeerFeatures {
 export type PeerRequest =
   /** `freeBytes` is the sender's free disk space. It is set if the sender wants to be added as a new member. */
   | ({ readonly kind: 'join'; readonly member: string; readonly freeBytes?: number } & JoinerDescription)
+  /** Sent by a listed member with an empty directory. The reply is `PASSWORD_REFUSAL`, or else an empty object. */
+  | { readonly kind: 'check-password' }
   /** Sent to a node that is not in a ring yet. The reply is a `JoinCandidate`. */
   | { readonly kind: 'describe' }
   /**
@@ -63,7 +65,7 @@ type Fields = Readonly<Record<string, unknown>>;
 /** Returns `undefined` for an invalid line. Unknown fields are ignored, so that later releases can add fields. */
 export function parsePeerRequest(line: string): PeerRequest | undefined {
   const { kind, member, freeBytes, features, settings, clusterId, address: told, hasMet } = fieldsOf(jsonOf(line));
-  if (kind === 'describe') return { kind };
+  if (kind === 'describe' || kind === 'check-password') return { kind };
   if (kind === 'join' && typeof member === 'string')
     return { kind, member, ...(isSize(freeBytes) && { freeBytes }), ...descriptionOf(features, settings) };
   if (kind !== 'roll-call' || typeof clusterId !== 'string') return undefined;

@@ -28,6 +28,12 @@ export async function queryJoinCandidate(dialer: PeerDialer, at: MemberAddress):
   if (!(answer instanceof DialError)) return answer;
   const typed = { host, port: respPort };
   if (UNEXPLAINED.includes(answer.failure)) throw await explain(dialer, typed, peerPort, answer);
+  if (answer.failure === 'needs-password') {
+    throw new AskError(
+      `the node at ${endpointText(typed)} lacks the ring's password`,
+      "start it with the ring's release, and with an administrator's current password in --requirepass-file or --aclfile",
+    );
+  }
   const remedy =
     answer.failure === 'unreachable'
       ? 'check the host name, and that this node can reach that port'
@@ -40,7 +46,10 @@ async function describe(dialer: PeerDialer, endpoint: Endpoint): Promise<JoinCan
   try {
     const question = JSON.stringify({ kind: 'describe' } satisfies PeerRequest);
     const never = new AbortController().signal;
-    const { node, answer } = await withRequestTimeout(never, (limit) => dialer.ask(endpoint, question, limit));
+    const passwordUse = dialer.credentials.password?.isRequired === true ? 'only' : 'on-demand';
+    const { node, answer } = await withRequestTimeout(never, (limit) =>
+      dialer.ask(endpoint, question, limit, passwordUse),
+    );
     const candidate = parseJoinCandidate(answer);
     if (candidate?.member.node === node) return candidate;
     return new DialError('cut', `${node} already belongs to a ring, or is bootstrapping one`);
@@ -62,7 +71,7 @@ async function explain(dialer: PeerDialer, typed: Endpoint, peerPort: number, fa
   }
   if (atTyped.failure === 'absent') return new AskError(`nothing is listening on ${address}`, START);
   const reply = await ping(typed);
-  if (/^('?PONG|-NOAUTH|-NOPERM)/.test(reply)) {
+  if (/^('?PONG|-NOAUTH|-NOPERM|-DENIED)/.test(reply)) {
     return new AskError(`the server at ${address} is already serving clients and is not in standby mode`, START);
   }
   if (reply.startsWith('-LOADING') && failure.failure === 'absent') {

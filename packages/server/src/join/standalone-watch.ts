@@ -7,7 +7,6 @@
  */
 import { RingCallPolicy } from '@torc/ring/membership/ring-call-policy';
 import { manifestNumbers } from '@torc/storage/commit-log/names';
-import type { Users } from '../acl/users.ts';
 import { peerSettingsForOneMemberRing } from '../member-services.ts';
 import type { NodeCredentials } from '../node-credentials.ts';
 import { PeerPort } from '../ports/transport-tcp.ts';
@@ -46,8 +45,6 @@ export async function watchForRing(
 }
 
 export class StandaloneWatch {
-  /** Must be set before clients are admitted. */
-  users: Users | undefined;
   readonly #deps: StandaloneWatchDeps;
   readonly #policy: RingCallPolicy;
   #createdAtMs: number | undefined;
@@ -120,9 +117,10 @@ export class StandaloneWatch {
 
   #mayAnyoneShutDown(): boolean {
     const { port, tlsPort, tlsAuthClients = 'yes', disabledCommands = [] } = this.#deps.options;
-    if (this.users === undefined || (tlsPort === port && tlsAuthClients === 'yes')) return false;
+    const { users } = this.#deps.credentials.password;
+    if (users === undefined || (tlsPort === port && tlsAuthClients === 'yes')) return false;
     if (disabledCommands.some((name) => name.toLowerCase() === 'shutdown')) return false;
-    const { user, rights } = this.users.default;
+    const { user, rights } = users.default;
     return user.isOn && user.isNopass && rights.allows('shutdown');
   }
 

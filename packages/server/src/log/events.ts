@@ -461,7 +461,7 @@ export const EVENTS = {
   },
   'password-not-needed': {
     level: 'warn',
-    text: 'after a change to ACL users, clients can now log in without a password',
+    text: 'after a change to ACL users, clients need no password; protected mode admits only those on this machine',
     fields: { users: 'enabled users with nopass' },
   },
   'rules-without-effect': {

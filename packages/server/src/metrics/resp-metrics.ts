@@ -15,6 +15,7 @@ export const ERROR_CODES: readonly string[] = [
   'NOAUTH',
   'WRONGPASS',
   'NOPERM',
+  'DENIED',
   'UNKNOWN',
   'UNBLOCKED',
   'WRONGTYPE',

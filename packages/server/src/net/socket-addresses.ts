@@ -2,6 +2,7 @@
 import { type LocalEndpoint, type Endpoint, endpointText } from '@torc/base/address';
 import type { SocketAddresses } from './client-socket.ts';
 import { isWildcardAddress } from './endpoint.ts';
+import { isLoopback } from './loopback.ts';
 
 /** Node.js gives no addresses for a connection to a Unix socket. Redis shows `path:0` for both of its ends. */
 const unixAddresses = new WeakMap<SocketAddresses, string>();
@@ -13,6 +14,11 @@ export function markAsUnixSocket<S extends SocketAddresses>(socket: S, path: str
 
 export function isUnixSocket(socket: SocketAddresses): boolean {
   return unixAddresses.has(socket);
+}
+
+/** Whether the client is known to be on this machine. A dual-stack port reports IPv4 clients with IPv6 addresses. */
+export function isLocalClient(socket: SocketAddresses): boolean {
+  return isUnixSocket(socket) || isLoopback(socket.remoteAddress?.replace(/^::ffff:/, '') ?? '');
 }
 
 export function remoteAddressOf(socket: SocketAddresses): string {

@@ -18,9 +18,9 @@ export const NONCE_BYTES = 16;
 
 /**
  * How two nodes authenticate each other. With `tls`, the handshake runs inside mutual TLS, which has already
- * authenticated both sides.
+ * authenticated both sides. `password` is like `secret`, with the keys of `ring-password.ts`.
  */
-export type AuthMethod = 'tls' | 'secret' | 'none';
+export type AuthMethod = 'tls' | 'secret' | 'password' | 'none';
 export type PeerConnectionPurpose = 'frames' | 'question';
 
 export interface HandshakeOpeningMessage {
@@ -37,6 +37,8 @@ const REFUSALS = {
   'no-credentials': 'the nodes share no authentication method: compare peer-secret-file, tls-cluster and peer-auth',
   'wrong-secret':
     'the two nodes have no secret in common: compare their peer-secret-file settings and make sure that both files contain the same secret',
+  'needs-password':
+    'the ring has a password that the node outside it lacks: start that node with the current password of an administrator, in --requirepass-file or --aclfile, or give all nodes a --peer-secret-file',
   'wrong-certificate': 'a certificate does not match the name of the node that presented it',
   'not-a-member': 'the connecting node is not a member, and the other node runs a release that cannot add members',
   'another-node': 'the node listening at that address is not the expected one: check the addresses of the peers',
@@ -54,6 +56,7 @@ export interface HandshakeStep {
 }
 
 export interface HandshakeCredentials {
+  /** The shared secrets, or with the method `password` its keys. */
   readonly secrets: readonly string[];
   /**
    * Present only if the connection uses TLS. `node` is the node name in the remote side's verified certificate, or
@@ -62,10 +65,14 @@ export interface HandshakeCredentials {
   readonly certified?: { readonly node: string | undefined };
 }
 
-const OPENING = /^TORCAUTH 1 (frames|question) (tls|secret|none) ([\w.-]{1,64}) ([\w.-]{1,64}|\*) ([\da-f]{32})$/;
+const OPENING =
+  /^TORCAUTH 1 (frames|question) (tls|secret|password|none) ([\w.-]{1,64}) ([\w.-]{1,64}|\*) ([\da-f]{32})$/;
 const CHALLENGE = /^CHALLENGE ([\da-f]{32})$/;
 const PROOF = /^PROOF((?: [\da-f]{64})+)$/;
 const WELCOME = /^WELCOME ([\w.-]{1,64})(?: ([\da-f]{64}))?$/;
+
+/** The refusal of a wrong proof, for each method that has proofs. */
+const WRONG_PROOF: Partial<Record<AuthMethod, RefusalReason>> = { secret: 'wrong-secret', password: 'needs-password' };
 
 export function handshakeRefusalText(refusal: RefusalReason): string {
   return `${refusal}: ${REFUSALS[refusal]}`;
@@ -91,15 +98,16 @@ export class DialerHandshake {
     const refusal = /^REFUSED (\S+)$/.exec(line)?.[1];
     if (refusal !== undefined)
       return failed(Object.hasOwn(REFUSALS, refusal) ? (refusal as RefusalReason) : 'malformed');
-    if (method === 'secret' && this.#challenge === undefined) {
+    const wrongProof = WRONG_PROOF[method];
+    if (wrongProof !== undefined && this.#challenge === undefined) {
       this.#challenge = CHALLENGE.exec(line)?.[1];
       if (this.#challenge === undefined) return failed('malformed');
       return { say: `PROOF ${secrets.map((secret) => this.#proof(secret, 'dialer')).join(' ')}` };
     }
     const [, peer, proof = ''] = WELCOME.exec(line) ?? [];
     if (peer === undefined) return failed('malformed');
-    if (method === 'secret' && !secrets.some((secret) => isSame(proof, this.#proof(secret, `acceptor ${peer}`)))) {
-      return failed('wrong-secret');
+    if (wrongProof !== undefined && !secrets.some((secret) => isSame(proof, this.#proof(secret, `acceptor ${peer}`)))) {
+      return failed(wrongProof);
     }
     if (method === 'tls' && certified?.node !== peer) return failed('wrong-certificate');
     return to === WILDCARD_NODE_NAME || to === peer ? { end: { peer } } : failed('another-node');
@@ -114,6 +122,10 @@ export interface AcceptorCredentials extends HandshakeCredentials {
   readonly node: string;
   readonly methods: readonly AuthMethod[];
   readonly nonce: string;
+  /** Returns the keys of the method `password` for a node of this name. Without it, that method is refused. */
+  readonly passwordKeysFor?: ((peer: string) => readonly string[]) | undefined;
+  /** Whether the method `none` is refused although it is in `methods`. */
+  readonly needsPassword?: boolean | undefined;
 }
 
 export class AcceptorHandshake {
@@ -137,27 +149,30 @@ export class AcceptorHandshake {
   }
 
   #onOpening(line: string): HandshakeStep {
-    const { methods, certified, nonce: challenge } = this.#side;
+    const { methods, certified, nonce: challenge, passwordKeysFor, needsPassword } = this.#side;
     const [, purpose, method, from = '', to = '', nonce] = OPENING.exec(line) ?? [];
     if (nonce === undefined) return refused('malformed');
     const opening = { purpose: purpose as PeerConnectionPurpose, method: method as AuthMethod, from, to, nonce };
     this.#opening = opening;
-    if (!methods.includes(opening.method) || (method === 'tls') !== (certified !== undefined)) {
+    const isAccepted = method === 'password' ? passwordKeysFor !== undefined : methods.includes(opening.method);
+    if (!isAccepted || (method === 'tls') !== (certified !== undefined)) {
       return refused('no-credentials');
     }
     if (method === 'tls' && certified?.node !== from) return refused('wrong-certificate');
-    return method === 'secret' ? { say: `CHALLENGE ${challenge}` } : this.#welcome(opening, '');
+    if (method === 'none' && needsPassword === true) return refused('needs-password');
+    return opening.method in WRONG_PROOF ? { say: `CHALLENGE ${challenge}` } : this.#welcome(opening, '');
   }
 
   #onProof(opening: HandshakeOpeningMessage, line: string): HandshakeStep {
-    const { secrets, nonce, node } = this.#side;
+    const { nonce, node, passwordKeysFor } = this.#side;
+    const secrets = opening.method === 'password' ? (passwordKeysFor?.(opening.from) ?? []) : this.#side.secrets;
     const proofs = PROOF.exec(line)?.[1]?.trim().split(' ');
     if (proofs === undefined) return refused('malformed');
     const common = secrets.find((secret) => {
       const expected = proofOf(secret, 'dialer', opening, nonce);
       return proofs.some((proof) => isSame(proof, expected));
     });
-    if (common === undefined) return refused('wrong-secret');
+    if (common === undefined) return refused(WRONG_PROOF[opening.method] as RefusalReason);
     return this.#welcome(opening, ` ${proofOf(common, `acceptor ${node}`, opening, nonce)}`);
   }
 

@@ -15,7 +15,13 @@ import { nodeNameOf } from '../tls/certificates.ts';
 import { TlsAcceptor } from '../tls/tls-acceptor.ts';
 import { AcceptorHandshake, MAGIC, NONCE_BYTES, handshakeRefusalText, type HandshakeCredentials } from './handshake.ts';
 import { NO_CREDENTIALS, type PeerCredentials } from './peer-credentials.ts';
-import { MAX_HANDSHAKE_LINE_BYTES, MAX_REQUEST_BYTES, readLine, readUntil } from './socket-lines.ts';
+import {
+  MAX_HANDSHAKE_LINE_BYTES,
+  MAX_PASSWORD_PROOF_BYTES,
+  MAX_REQUEST_BYTES,
+  readLine,
+  readUntil,
+} from './socket-lines.ts';
 
 const AUTH_TIMEOUT_MS = 3000;
 const MAX_PENDING = 128;
@@ -30,7 +36,7 @@ const SNIFFED_BYTES = 4;
 export interface AuthenticatedPeer {
   readonly socket: Socket;
   readonly head?: Uint8Array;
-  /** The name that the peer gave in the handshake, or `undefined` if there was no handshake. */
+  /** The name that the peer gave in the handshake, or `undefined` if the peer has proved nothing. */
   readonly node?: string;
 }
 
@@ -49,10 +55,15 @@ export class PeerAuthenticator {
   onPeer: ((peer: AuthenticatedPeer) => void) | undefined;
   /**
    * Maps a request line to a reply line, or to `undefined` to send no reply. `isByName` is false if the sender would
-   * have accepted any node at this address.
+   * have accepted any node at this address. `hasProof` is false if it has used the method `none`.
    */
   onRequest:
-    | ((from: string, question: string, isByName: boolean) => string | undefined | Promise<string | undefined>)
+    | ((
+        from: string,
+        question: string,
+        isByName: boolean,
+        hasProof: boolean,
+      ) => string | undefined | Promise<string | undefined>)
     | undefined;
   readonly #deps: PeerAuthenticatorDeps;
   readonly #tls: TlsAcceptor | undefined;
@@ -153,27 +164,37 @@ export class PeerAuthenticator {
     const { node, credentials, refused } = this.#deps;
     const nonce = randomBytes(NONCE_BYTES).toString('hex');
     const side = { node, methods: credentials.methods, secrets: credentials.secrets?.value ?? [], nonce };
-    const handshake = new AcceptorHandshake({ ...side, ...(certified && { certified }) });
+    const { password } = credentials;
+    const handshake = new AcceptorHandshake({
+      ...side,
+      ...(certified && { certified }),
+      passwordKeysFor: password && ((peer) => password.keysFor(peer)),
+      needsPassword: password?.isRequiredOfAll,
+    });
     for (let first = head; ; first = undefined) {
-      const line = await readLine(socket, MAX_HANDSHAKE_LINE_BYTES, first);
+      const maxBytes = handshake.opening?.method === 'password' ? MAX_PASSWORD_PROOF_BYTES : MAX_HANDSHAKE_LINE_BYTES;
+      const line = await readLine(socket, maxBytes, first);
       if (line === undefined) return undefined;
       const { say = '', end } = handshake.receive(line);
+      const { method, purpose, from = address, to } = handshake.opening ?? {};
       if (end !== undefined && 'refusal' in end) {
-        refused(handshake.opening?.from ?? address, handshakeRefusalText(end.refusal));
+        // A peer tries both `password` and `none`, so one refusal says nothing. Requests and frames report their own.
+        if (method !== 'password' && end.refusal !== 'needs-password') refused(from, handshakeRefusalText(end.refusal));
         await sendLastLine(socket, say);
         return undefined;
       }
       socket.write(`${say}\n`);
       if (end === undefined) continue;
-      if (handshake.opening?.purpose === 'frames') return { socket, node: end.peer };
-      await this.#answer(socket, end.peer, handshake.opening?.to === node);
+      if (method === 'password' && password !== undefined) password.wasProved = true;
+      if (purpose === 'frames') return method === 'none' ? { socket } : { socket, node: end.peer };
+      await this.#answer(socket, end.peer, to === node, method !== 'none');
       return undefined;
     }
   }
 
-  async #answer(socket: Socket, from: string, isByName: boolean): Promise<void> {
+  async #answer(socket: Socket, from: string, isByName: boolean, hasProof: boolean): Promise<void> {
     const question = await readLine(socket, MAX_REQUEST_BYTES);
-    const answer = question === undefined ? undefined : await this.onRequest?.(from, question, isByName);
+    const answer = question === undefined ? undefined : await this.onRequest?.(from, question, isByName, hasProof);
     if (answer !== undefined) await sendLastLine(socket, answer);
   }
 }

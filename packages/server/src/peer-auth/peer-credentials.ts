@@ -2,6 +2,7 @@
 import { CredentialError, CredentialFiles } from '../process/credential-files.ts';
 import type { Certificates } from '../tls/certificates.ts';
 import type { AuthMethod } from './handshake.ts';
+import type { RingPassword } from './ring-password.ts';
 
 /** Maximum number of shared peer secrets. Published in `docs/reference/limits.md`. */
 const MAX_SECRETS = 4;
@@ -20,6 +21,8 @@ export interface PeerCredentials {
   readonly methods: readonly AuthMethod[];
   readonly secrets?: CredentialFiles<readonly string[]>;
   readonly certificates?: Certificates;
+  /** Restricts the method `none`, and supplies the keys of the method `password`. */
+  readonly password?: RingPassword;
 }
 
 export const NO_CREDENTIALS: PeerCredentials = { methods: ['none'] };

@@ -19,7 +19,7 @@ import {
   type HandshakeCredentials,
 } from './handshake.ts';
 import type { PeerCredentials } from './peer-credentials.ts';
-import { MAX_REPLY_BYTES, MAX_HANDSHAKE_LINE_BYTES, readLine } from './socket-lines.ts';
+import { MAX_REPLY_BYTES, MAX_HANDSHAKE_LINE_BYTES, MAX_PASSWORD_KEYS, readLine } from './socket-lines.ts';
 
 export interface PeerEndpoint extends Endpoint {
   /** The expected node name. If omitted, any node is accepted. */
@@ -54,8 +54,15 @@ const TRY_NEXT_METHOD: readonly DialFailure[] = [
   'bad-tls',
   'no-credentials',
   'wrong-secret',
+  'needs-password',
   'wrong-certificate',
 ];
+
+/**
+ * When the method `password` is used: after `none` has been refused for lack of it, before `none`, or in its place.
+ * Release 0.6 logs a warning for each attempt.
+ */
+export type PasswordUse = 'on-demand' | 'first' | 'only';
 
 export class PeerDialer {
   readonly credentials: PeerCredentials;
@@ -70,9 +77,16 @@ export class PeerDialer {
    * Connects to a peer, trying each authentication method in turn. The host name is resolved on every call. If all
    * methods fail, rejects with the first `DialError` that states a reason.
    */
-  async open(place: PeerEndpoint, purpose: PeerConnectionPurpose, signal: AbortSignal): Promise<DialedPeer> {
+  async open(
+    place: PeerEndpoint,
+    purpose: PeerConnectionPurpose,
+    signal: AbortSignal,
+    passwordUse: PasswordUse = 'on-demand',
+  ): Promise<DialedPeer> {
     let first: DialError | undefined;
-    for (const method of this.credentials.methods) {
+    let isDemanded = passwordUse !== 'on-demand';
+    for (const method of this.#methodsFor(place, passwordUse)) {
+      if (method === 'password' && !isDemanded) break;
       const socket = await connected(place, signal);
       const cut = (): void => void socket.destroy();
       signal.addEventListener('abort', cut);
@@ -83,8 +97,15 @@ export class PeerDialer {
       } catch (error) {
         cut();
         if (signal.aborted) throw timeoutError(place);
-        if (!(error instanceof DialError) || !TRY_NEXT_METHOD.includes(error.failure)) throw error;
-        if (first === undefined || first.failure === 'cut') first = error;
+        if (!(error instanceof DialError)) throw error;
+        // Release 0.6 takes the method `password` for a malformed handshake.
+        const isUnknown = method === 'password' && error.failure === 'malformed';
+        if (!isUnknown && !TRY_NEXT_METHOD.includes(error.failure)) throw error;
+        isDemanded ||= error.failure === 'needs-password';
+        // If `none` follows, its outcome shows whether the password was needed.
+        if (method === 'password' && passwordUse === 'first') continue;
+        if (first === undefined || first.failure === 'cut')
+          first = isUnknown ? refusalError(place, 'needs-password') : error;
       } finally {
         signal.removeEventListener('abort', cut);
       }
@@ -93,8 +114,13 @@ export class PeerDialer {
   }
 
   /** Sends a one-line request over a new connection, and returns the one-line reply. Rejects with a `DialError`. */
-  async ask(place: PeerEndpoint, question: string, signal: AbortSignal): Promise<{ node: string; answer: string }> {
-    const { socket, node = '' } = await this.open(place, 'question', signal);
+  async ask(
+    place: PeerEndpoint,
+    question: string,
+    signal: AbortSignal,
+    passwordUse?: PasswordUse,
+  ): Promise<{ node: string; answer: string }> {
+    const { socket, node = '' } = await this.open(place, 'question', signal, passwordUse);
     const cut = (): void => void socket.destroy();
     signal.addEventListener('abort', cut);
     socket.write(`${question}\n`);
@@ -103,6 +129,17 @@ export class PeerDialer {
     cut();
     if (answer === undefined) throw signal.aborted ? timeoutError(place) : closedError(place);
     return { node, answer };
+  }
+
+  #methodsFor({ node }: PeerEndpoint, passwordUse: PasswordUse): readonly AuthMethod[] {
+    const { methods, password } = this.credentials;
+    if (password === undefined || password.keysFor(node).length === 0) return methods;
+    const inPlaceOfNone = {
+      'on-demand': ['none', 'password'],
+      first: ['password', 'none'],
+      only: ['password'],
+    } as const;
+    return methods.flatMap((method) => (method === 'none' ? inPlaceOfNone[passwordUse] : [method]));
   }
 
   async #handshake(
@@ -114,15 +151,16 @@ export class PeerDialer {
     const { socket, ...certified } = method === 'tls' ? await this.#startTls(plain, place) : { socket: plain };
     const nonce = randomBytes(NONCE_BYTES).toString('hex');
     const opening = { purpose, method, from: this.#node, to: place.node ?? WILDCARD_NODE_NAME, nonce };
-    const handshake = new DialerHandshake(opening, { secrets: this.credentials.secrets?.value ?? [], ...certified });
+    const { password, secrets } = this.credentials;
+    const keys = method === 'password' ? password?.keysFor(place.node).slice(0, MAX_PASSWORD_KEYS) : secrets?.value;
+    const handshake = new DialerHandshake(opening, { secrets: keys ?? [], ...certified });
     for (let next = handshake.firstLine; ; ) {
       socket.write(`${next}\n`);
       const line = await readLine(socket, MAX_HANDSHAKE_LINE_BYTES);
       if (line === undefined) throw closedError(place);
       const { say = '', end } = handshake.receive(line);
       if (end !== undefined && 'peer' in end) return { socket, node: end.peer };
-      if (end !== undefined)
-        throw new DialError(end.refusal, `${endpointText(place)}: ${handshakeRefusalText(end.refusal)}`);
+      if (end !== undefined) throw refusalError(place, end.refusal);
       next = say;
     }
   }
@@ -174,6 +212,10 @@ async function connected(place: Endpoint, signal: AbortSignal): Promise<Socket> 
       : errorCodeOf(error);
     throw new DialError('unreachable', `${endpointText(place)} cannot be reached: ${why}`);
   }
+}
+
+function refusalError(place: Endpoint, refusal: RefusalReason): DialError {
+  return new DialError(refusal, `${endpointText(place)}: ${handshakeRefusalText(refusal)}`);
 }
 
 function timeoutError(place: Endpoint): DialError {

@@ -6,6 +6,9 @@
 import type { Socket } from 'node:net';
 
 export const MAX_HANDSHAKE_LINE_BYTES = 512;
+/** With the method `password`, a node sends a proof of 64 digits for each of at most this many keys. */
+export const MAX_PASSWORD_KEYS = 64;
+export const MAX_PASSWORD_PROOF_BYTES: number = MAX_HANDSHAKE_LINE_BYTES + MAX_PASSWORD_KEYS * 65;
 export const MAX_REQUEST_BYTES: number = 2 * 1024;
 /** Maximum size of a reply line. It must fit the longest reply, which is a topology in base64. */
 export const MAX_REPLY_BYTES: number = 12 * 1024 * 1024;

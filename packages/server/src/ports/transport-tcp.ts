@@ -3,7 +3,9 @@
  * format is in `docs/internals/protocols/peer-wire.md`.
  */
 import { createServer } from 'node:net';
+import type { PeerIdentity } from '@torc/base/ports/transport';
 import { MultiAddressListener } from '../net/listen.ts';
+import { handshakeRefusalText } from '../peer-auth/handshake.ts';
 import { NO_CREDENTIALS } from '../peer-auth/peer-credentials.ts';
 import { DialError, type DialedPeer, PeerDialer, type PeerEndpoint } from '../peer-auth/peer-dialer.ts';
 import { type PeerAuthenticatorDeps, PeerAuthenticator } from '../peer-auth/peer-authenticator.ts';
@@ -58,13 +60,14 @@ export interface TcpTransportDeps extends Omit<FrameTransportDeps, 'network'> {
 export function tcpTransport({ port, book, dialer, onAuthFailure, ...parts }: TcpTransportDeps): FrameTransport {
   const { clock, address: own } = parts;
   const dials = dialer ?? new PeerDialer(own, NO_CREDENTIALS);
+  const { password } = dials.credentials;
   const open = async (
     address: string,
     place: PeerEndpoint,
     signal: AbortSignal,
   ): Promise<DialedPeer | LinkEndReason> => {
     try {
-      return await dials.open(place, 'frames', signal);
+      return await dials.open(place, 'frames', signal, password?.isExpected === true ? 'first' : 'on-demand');
     } catch (error) {
       if (!(error instanceof DialError)) throw error;
       if (error.failure === 'unreachable') return 'unreachable';
@@ -80,5 +83,10 @@ export function tcpTransport({ port, book, dialer, onAuthFailure, ...parts }: Tc
     listen: (taker) => (port.authenticator.onPeer = (peer) => taker(TcpLink.accepted(clock, peer))),
     close: () => port.close(),
   };
-  return new FrameTransport({ ...parts, network });
+  const admitsUnauthenticated = (peer: PeerIdentity): boolean => {
+    if (password?.admitsWithoutProof(peer) !== false) return true;
+    onAuthFailure?.(peer.node, handshakeRefusalText('needs-password'));
+    return false;
+  };
+  return new FrameTransport({ ...parts, network, admitsUnauthenticated });
 }

@@ -167,6 +167,7 @@ type SettingName =
   | 'maxBulkBytes'
   | 'maxCommandBytes'
   | 'sync'
+  | 'isProtectedMode'
   | 'debugAllowed';
 
 function settingsOf(options: RespServerOptions): Pick<ServerInfo, SettingName> {
@@ -185,6 +186,7 @@ function settingsOf(options: RespServerOptions): Pick<ServerInfo, SettingName> {
     maxBulkBytes: options.limits.bulkBytes,
     maxCommandBytes: options.limits.commandBytes,
     sync: options.sync,
+    isProtectedMode: options.isProtectedMode === true,
     debugAllowed: options.debugAllowed,
   };
 }
@@ -216,7 +218,7 @@ function modesOf(
     sentinelName = DEFAULT_SENTINEL_NAME,
     sentinelMinority = 'down',
     sentinelReplicaRole = 'auto',
-    clientScope = 'node',
+    clientScope = 'auto',
     zone,
   }: RedisEmulationOptions,
   info: () => ServerInfo,

@@ -28,7 +28,7 @@ export interface RedisEmulationOptions {
   readonly sentinelMinority?: SentinelMinorityPolicy | undefined;
   /** The answer to ROLE while another member is the master for Sentinel clients. Default: `auto`. */
   readonly sentinelReplicaRole?: SentinelReplicaRole | undefined;
-  /** The nodes that CLIENT LIST and CLIENT KILL cover. Default: `node`. */
+  /** The nodes that CLIENT LIST and CLIENT KILL cover. Default: `auto`. */
   readonly clientScope?: ClientScope | undefined;
   /** The availability zone that clients are told. A member also records it as its rack. */
   readonly zone?: string | undefined;
@@ -47,6 +47,8 @@ export interface RespServerOptions extends ClientPortOptions, RedisEmulationOpti
   readonly directory: string;
   readonly sync: 'always' | 'everysec';
   readonly debugAllowed: boolean;
+  /** Whether clients on other machines need a password. Default: false, for servers that listen only on loopback. */
+  readonly isProtectedMode?: boolean;
   /** Omitted if the data is not in the file system. */
   readonly files?: DataDirectoryFiles | undefined;
   readonly onSaveFailed?: (reason: string) => void;

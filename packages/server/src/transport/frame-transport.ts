@@ -51,6 +51,8 @@ export interface FrameTransportDeps {
   readonly limits?: TransportLimits;
   /** Called for every rejected peer. */
   readonly refused?: RefusalListener;
+  /** Default: every peer that the network lets through is admitted. */
+  readonly admitsUnauthenticated?: (peer: PeerIdentity) => boolean;
   readonly traffic?: PeerTraffic;
 }
 
@@ -59,6 +61,7 @@ export class FrameTransport implements Transport, PeerConnectionContext {
   readonly clock: Clock;
   readonly identity: PeerIdentity;
   readonly refused: RefusalListener;
+  readonly admitsUnauthenticated: (peer: PeerIdentity) => boolean;
   readonly traffic: PeerTraffic;
   readonly #address: string;
   readonly #network: LinkDialerAndListener;
@@ -78,6 +81,7 @@ export class FrameTransport implements Transport, PeerConnectionContext {
     network,
     limits = DEFAULT_TRANSPORT_LIMITS,
     refused = () => {},
+    admitsUnauthenticated = () => true,
     traffic = new PeerTraffic(),
   }: FrameTransportDeps) {
     const { messageBytes, highWaterBytes, queueBytes, connectMs, silenceMs } = limits;
@@ -90,6 +94,7 @@ export class FrameTransport implements Transport, PeerConnectionContext {
     this.clock = clock;
     this.identity = identity;
     this.refused = refused;
+    this.admitsUnauthenticated = admitsUnauthenticated;
     this.traffic = traffic;
     this.#address = address;
     this.#network = network;

@@ -61,6 +61,8 @@ export interface PeerConnectionContext {
   readonly traffic: PeerTraffic;
   /** Accepts incoming connections. `undefined` if the node is not accepting any. */
   readonly accept: ((connection: Connection) => ConnectionHandler) | undefined;
+  /** Whether a peer that has not authenticated may connect, in either direction. */
+  admitsUnauthenticated(peer: PeerIdentity): boolean;
   /** Reports a rejected peer. `peer` is undefined if its hello has an unknown version and cannot be decoded. */
   refused(peer: PeerIdentity | undefined, why: ByeReason): void;
   /** Called when the connection has ended, just before its handler is notified. */
@@ -294,6 +296,7 @@ export class PeerConnection implements Connection, LinkEvents {
     if (identity.node === mine.node) return 'same-name';
     if (identity.node !== (this.#link.authenticatedNode ?? identity.node)) return 'another-node';
     if (areIncompatible(identity, mine)) return 'incompatible';
+    if (this.#link.authenticatedNode === undefined && !this.#owner.admitsUnauthenticated(identity)) return 'refused';
     if (this.#dialing === undefined) return this.#owner.accept === undefined ? 'refused' : undefined;
     return this.#dialing.node !== undefined && identity.node !== this.#dialing.node ? 'another-node' : undefined;
   }

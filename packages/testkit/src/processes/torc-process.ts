@@ -102,6 +102,11 @@ export class TorcProcess implements AsyncDisposable {
     return this.#flag('--node') ?? 'standalone';
   }
 
+  /** The flags of `torc start`, except `--data`. */
+  get flags(): readonly string[] {
+    return this.#flags;
+  }
+
   /** Without `--port`, this is 0 until the node is listening. */
   get port(): number {
     return this.#run.port || Number(this.#flag('--port') ?? 0);

@@ -17,7 +17,7 @@ export class TargetRefusal extends ImportError {}
 
 const NOT_RUN = new Set(['UNAVAILABLE', 'TIMEOUT', 'LOADING', 'BUSY', 'OVERLOADED', 'OOM', 'IOERR', 'MOVED']);
 const UNCERTAIN = new Set(['UNKNOWN', 'STOPPED']);
-const FATAL = new Set(['NOAUTH', 'WRONGPASS', 'NOPERM', 'DISKFULL', 'DAMAGED', 'LEVEL']);
+const FATAL = new Set(['NOAUTH', 'WRONGPASS', 'NOPERM', 'DENIED', 'DISKFULL', 'DAMAGED', 'LEVEL']);
 
 /**
  * A forwarded command starts within 3 s or never. After this long, an attempt with an unknown outcome can no longer

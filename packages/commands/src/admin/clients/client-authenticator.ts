@@ -6,6 +6,7 @@
  * 2. A connection keeps its user until it logs in again or is reset. The connection is closed if the user is
  *    deleted, or loses a channel to which the connection is subscribed.
  * 3. An unauthenticated connection is closed after `LOGIN_TIMEOUT_MS`.
+ * 4. A connection in protected mode never gains a user that needs no password, however that user lost its password.
  */
 import { escapeByteString } from '@torc/base/bytes';
 import type { Clock, Timer } from '@torc/base/ports/clock';
@@ -61,7 +62,7 @@ export class ClientAuthenticator<Store extends UserStore = UserStore> {
   /** Initializes a new or RESET connection: as `default` if that user needs no password, otherwise unauthenticated. */
   begin(session: Session): void {
     this.#sessions.add(session);
-    this.#setAccount(session, this.#passwordlessDefault());
+    this.#logOut(session);
     if (session.account !== undefined || this.#deadlines.has(session)) return;
     this.#deadlines.set(
       session,
@@ -75,15 +76,20 @@ export class ClientAuthenticator<Store extends UserStore = UserStore> {
   }
 
   /**
-   * Authenticates the connection as the user `name`. If the password is wrong, returns `false` and the connection keeps
-   * its current user.
+   * Authenticates the connection as the user `name`. If the password is wrong or protected mode forbids that user,
+   * returns `false`, and the connection keeps its current user.
    */
   logIn(session: Session, name: string, password: Uint8Array): boolean {
     const account = this.users.authenticate(name, password);
-    if (account === undefined) return false;
+    if (account === undefined || this.isProtectedFrom(session, name)) return false;
     this.#setAccount(session, account);
     this.onAuthenticated(ipOf(session.address()));
     return true;
+  }
+
+  /** Whether protected mode keeps the connection from acting as this user, because the user needs no password. */
+  isProtectedFrom(session: Session, name: string): boolean {
+    return session.isProtected && this.#needsNoPassword(name);
   }
 
   /**
@@ -138,7 +144,7 @@ export class ClientAuthenticator<Store extends UserStore = UserStore> {
 
   #recheck(session: Session): void {
     const { account } = session;
-    if (account === undefined) return this.#setAccount(session, this.#passwordlessDefault());
+    if (account === undefined) return this.#logOut(session);
     if (this.users.find(account.name) === account) {
       this.#setAccount(session, account);
       if (!mayKeepSubscriptions(session, account)) this.clients.kill(session.id);
@@ -148,13 +154,20 @@ export class ClientAuthenticator<Store extends UserStore = UserStore> {
     if (!this.#changing.has(session)) this.clients.kill(session.id);
   }
 
-  #passwordlessDefault(): AclUserWithRights | undefined {
-    const { isOn, isNopass } = this.users.default.user;
-    return isOn && isNopass ? this.users.default : undefined;
+  #logOut(session: Session): void {
+    const isOpen = this.#needsNoPassword(DEFAULT_USER);
+    this.#setAccount(session, isOpen && !session.isProtected ? this.users.default : undefined);
+    session.isDenied = isOpen && session.isProtected;
+  }
+
+  #needsNoPassword(name: string): boolean {
+    const user = this.users.find(name)?.user;
+    return user !== undefined && user.isOn && user.isNopass;
   }
 
   #setAccount(session: Session, account: AclUserWithRights | undefined): void {
     session.account = account;
+    session.isDenied = false;
     session.needsAclCheck = account?.rights.isUnlimited !== true;
     if (account !== undefined) this.#cancelDeadline(session);
   }

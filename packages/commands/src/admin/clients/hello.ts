@@ -1,4 +1,5 @@
 /** HELLO, AUTH and RESET. The reply to a wrong password is delayed, and the connection runs nothing meanwhile. */
+import { denyClient } from '../../acl/access-check.ts';
 import { DEFAULT_USER } from '../../acl/user.ts';
 import { argText, SYNTAX_ERROR } from '../../args.ts';
 import type { AdminCall, AdminCommandRow } from '../admin-server.ts';
@@ -34,13 +35,13 @@ const hello: AdminCommandRow = {
   mayQueue: (call) => hasNoUsers(call) || helloLogin(call) === undefined,
   begin: (call) => failedLoginDelay(call, helloLogin(call)),
   run(call): void {
-    const { server, reply } = call;
+    const { server, session, reply } = call;
     const asked = parseHello(call);
     if (typeof asked === 'string') return reply.error(asked);
-    if (asked.login !== undefined && !server.access.logIn(call.session, ...asked.login))
-      return reply.error(WRONG_PASSWORD);
-    if (call.session.account === undefined) return reply.error(NOT_AUTHENTICATED);
-    call.session.name = asked.name;
+    if (asked.login !== undefined && !server.access.logIn(session, ...asked.login))
+      return reply.error(loginError(call, asked.login));
+    if (session.account === undefined) return reply.error(session.isDenied ? denyClient(session) : NOT_AUTHENTICATED);
+    session.name = asked.name;
     reply.protocol = asked.protocol;
     describe(call);
   },
@@ -113,16 +114,21 @@ const auth: AdminCommandRow = {
     const login = parseAuth(call);
     if (typeof login === 'string') reply.error(login);
     else if (server.access.logIn(call.session, ...login)) reply.ok();
-    else reply.error(WRONG_PASSWORD);
+    else reply.error(loginError(call, login));
   },
 };
 
 /** Returns the credentials, or an error reply as a string. */
 function parseAuth(call: AdminCall): Login | string {
-  const { args, server } = call;
+  const { args, server, session } = call;
   if (args.count > 3) return SYNTAX_ERROR;
   if (args.count === 3) return [argText(args, 1), call.copy(2)];
-  return server.access.users.default.user.isNopass ? NO_PASSWORD_SET : [DEFAULT_USER, call.copy(1)];
+  const needsNone = server.access.users.default.user.isNopass && !session.isDenied;
+  return needsNone ? NO_PASSWORD_SET : [DEFAULT_USER, call.copy(1)];
+}
+
+function loginError({ server, session }: AdminCall, [name]: Login): string {
+  return server.access.isProtectedFrom(session, name) ? denyClient(session) : WRONG_PASSWORD;
 }
 
 function failedLoginDelay(call: AdminCall, login: Login | undefined): Promise<void> | undefined {
