@@ -112,14 +112,18 @@ export async function torcProgram(main: string, asked?: string): Promise<Command
       .showHelpAfterError(`(${command === program ? 'torc' : `torc ${command.name()}`} --help lists the options)`);
   }
   // `torc start` writes its warnings to the node's log.
-  for (const command of program.commands) if (command.name() !== 'start') warnOfRepeatedFlags(command);
+  for (const command of program.commands) if (command.name() !== 'start') checkRepeatedFlags(command);
   return program;
 }
 
-function warnOfRepeatedFlags(command: Command): void {
-  const warnings = watchRepeatedFlags(command);
+/** As with `torc start` and `redis-server`, a later flag of `torc dev` overrides one that a script has given. */
+function checkRepeatedFlags(command: Command): void {
+  const repetitions = watchRepeatedFlags(command);
   command.hook('preAction', () => {
-    for (const warning of warnings()) process.stderr.write(`warning: ${warning}\n`);
+    for (const { flag, warning } of repetitions()) {
+      if (command.name() === 'dev') process.stderr.write(`warning: ${warning}\n`);
+      else command.error(`error: ${flag} is repeated: give it once, with all items if it takes a list`);
+    }
   });
 }
 

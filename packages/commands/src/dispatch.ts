@@ -37,7 +37,7 @@ export function dispatch(call: Call, table: CommandTable, begun?: Command): Comm
 }
 
 export function arityFits(command: Command, count: number): boolean {
-  return command.arity >= 0 ? count === command.arity : count >= -command.arity;
+  return command.arity >= 0 ? count === command.arity : count >= -command.arity && count <= command.maxArity;
 }
 
 /** Looks up the subcommand in argument 1. */

@@ -20,7 +20,10 @@ test('torc db cache gives a database a budget, and torc db uncache removes it', 
   await Promise.all(Array.from({ length: 200 }, (_, n) => client.command('SET', `k${n}`, '.'.repeat(1000))));
   await until('keys are evicted', 60_000, async () => Number(await client.command('DBSIZE')) < 64);
 
+  await sandbox.sh('torc db cache 1 --policy noeviction', port);
+  assert.match((await sandbox.sh('torc db cache 1 --max 3mb', port)).text, /^ *1 +3(\.0)? MiB .* noeviction$/m);
+
   const uncached = await sandbox.sh('torc db uncache 1', port);
   assert.equal(uncached.code, 0, uncached.text);
-  assert.doesNotMatch(uncached.text, /allkeys-lfu/);
+  assert.doesNotMatch(uncached.text, /noeviction/);
 });

@@ -37,6 +37,21 @@ describe('the body of a request', { timeout: 300_000 }, () => {
     }
   });
 
+  test('a body, a condition, a parameter or a property that a route would ignore gets 400', async () => {
+    await http.put('/v1/keys/k', 'old');
+    const length = { 'content-length': '2' };
+    const answers = [
+      await http.send('DELETE', '/v1/keys/k', length, '{}'),
+      await http.send('GET', '/v1/keys/k', length, '{}'),
+      await http.send('DELETE', '/v1/keys/k?if=old'),
+      await http.post('/', ['DEL', 'k'], { 'if-match': '"0123456789abcdef"' }),
+      await http.post('/page/value', { db: 0, key: 'k', cursor: null, level: 'all' }),
+      await http.post('/page/value?db=1', { db: 0, key: 'k', cursor: null }),
+    ];
+    assert.deepEqual(new Set(answers.map(({ outcome }) => outcome)), new Set(['400 ERR']));
+    assert.equal((await http.get('/v1/keys/k')).text, 'old');
+  });
+
   test('a transfer coding other than chunked is refused', async () => {
     const headers = { 'transfer-encoding': 'gzip, chunked' };
     assert.deepEqual(await overwrite(gzipSync('new'), headers), ['501 NOTIMPLEMENTED', 'old']);

@@ -59,7 +59,7 @@ test('a ring of 0.3 goes to 2 replicas, 1 and 3 after its upgrade, and 2 and 1 b
   assert.deepEqual([await ask(third, 'GET kept'), await ask(third, 'SET kept again')], ['yes', 'OK']);
   await second.wipe();
   await second.restart();
-  await ring.run('torc replicas d2=1 --yes');
+  await ring.run('torc replicas d1=0 --yes');
   assert.match((await ring.run('torc replicas')).text, /factor: d2=1\. Each key has 1 replica\..*with 1 replica/s);
 
   // One replica needs no other node, and cannot be read while it is down.

@@ -25,6 +25,15 @@ test('torc cert creates a CA, a node certificate for the given hosts, and a clie
   assert.match(made.text, /"certFile": "certs\/app\.crt"/);
 });
 
+test('a renewal keeps the hosts of a certificate, unless it names others', async () => {
+  const renew = async (flags: string): Promise<string> =>
+    String(
+      (JSON.parse((await place.sh(`torc cert node n1 --force --json ${flags}`)).text) as { hosts: string[] }).hosts,
+    );
+  assert.equal(await renew(''), 'n1,db1.example.com,192.0.2.1,2001:db8::1,localhost,127.0.0.1,::1');
+  assert.equal(await renew('--host db2'), 'n1,db2,localhost,127.0.0.1,::1');
+});
+
 test('torc cert overwrites a certificate only with --force, and never overwrites the CA', async () => {
   const before = readFileSync(path('app.key'), 'utf8');
   for (const [line, code, why] of [

@@ -101,6 +101,12 @@ test('retention frees the entries without a reader, and a stop frees everything'
   assert.match(await reader.read(), /NOFEED/);
 });
 
+test('START without KEEP leaves the retention of a running feed as it is', async () => {
+  const reader = await Reader.start(604_800);
+  assert.match(await reader.ask('TORC.FEED START', 'TORC.FEED INFO'), /keep-seconds\D*604800/);
+  assert.match(await reader.ask('TORC.FEED STOP', 'TORC.FEED START', 'TORC.FEED INFO'), /keep-seconds\D*86400/);
+});
+
 test('on a nearly full disk, only the older half of the largest feed is deleted, also if it is idle', async () => {
   const reader = await Reader.start();
   const { disk, scheduler } = reader.world;

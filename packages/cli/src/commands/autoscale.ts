@@ -14,10 +14,11 @@ import { scalingDecisionLine, scalingDecisionsTable, scalingPolicyText } from '.
 import { runDemo } from '../autoscale/demo.ts';
 import { readPolicyFile } from '../settings/policy/policy-file.ts';
 import { integerParser } from '../flags/flag-values.ts';
-import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
+import { addNodeConnectionOptions, LOGIN_HELP_GROUP, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { SettingsError } from '../settings/settings-error.ts';
+import { flagsOfGroups, restrictFlags } from '../flags/mode-flags.ts';
 import { addExamples } from '../command-help.ts';
 
 /** The demo's first port. It is outside the range of `torc dev`, which may be running at the same time. */
@@ -52,10 +53,10 @@ export function autoscaleCommand(main: string): Command {
     ],
   });
   return command.action((action: 'status' | 'demo', flags: AutoscaleFlags) => {
-    if (!flags.advise && (flags.policy ?? flags.count) !== undefined) {
-      command.error('error: --policy and --count require --advise; to apply a policy, use torc start --autoscale');
-    }
-    if (action === 'demo' && flags.advise) command.error('error: --advise cannot be used with demo');
+    const advice = 'torc autoscale --advise; to apply a policy, use torc start --autoscale';
+    restrictFlags(command, ['--policy', '--count'], flags.advise, advice);
+    const ringFlags = ['--advise', '--host', '--url', ...flagsOfGroups(command, LOGIN_HELP_GROUP)];
+    restrictFlags(command, ringFlags, action !== 'demo', 'an existing ring, not to torc autoscale demo');
     if (action === 'demo') {
       const port = command.getOptionValueSource('port') === 'cli' ? flags.port : DEMO_PORT;
       return runAndPrintExpectedErrors(() => runDemo({ main, port, json: flags.json }));

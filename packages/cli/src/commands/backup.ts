@@ -23,6 +23,7 @@ import { EXIT_FAILED, runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { sumBy } from '../sum-by.ts';
 import { countWithNounText, sizeText } from '../table.ts';
+import { restrictFlags } from '../flags/mode-flags.ts';
 import { addExamples } from '../command-help.ts';
 import { printAboveProgress, showProgress } from '../work-progress.ts';
 
@@ -44,6 +45,8 @@ interface BackupFlags extends NodeConnectionFlags {
 type Action = (archive: BackupArchive, flags: BackupFlags, link: NodeConnections) => Promise<number>;
 
 const ACTIONS = { create, list, verify, restore, prune: pruneOld } as const satisfies Record<string, Action>;
+
+const S3_LOCATION = /^s3:\/\//i;
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
@@ -103,10 +106,9 @@ export function backupCommand(): Command {
     ],
   });
   return command.action((action: keyof typeof ACTIONS, location: string, flags: BackupFlags) => {
-    for (const [option, actions] of options) {
-      if (command.getOptionValueSource(option.attributeName()) !== 'cli' || actions.includes(action)) continue;
-      command.error(`error: ${option.long} applies only to torc backup ${actions.join(' and ')}`);
-    }
+    for (const [{ long = '' }, actions] of options)
+      restrictFlags(command, [long], actions.includes(action), `torc backup ${actions.join(' and ')}`);
+    restrictFlags(command, ['--s3-addressing'], S3_LOCATION.test(location), 'a location such as s3://bucket/prefix');
     return runAndPrintExpectedErrors(() => run(ACTIONS[action], location, flags));
   });
 }
@@ -125,7 +127,7 @@ async function run(action: Action, location: string, flags: BackupFlags): Promis
 }
 
 async function targetAt(location: string, flags: BackupFlags): Promise<BackupTarget> {
-  if (/^s3:\/\//i.test(location)) {
+  if (S3_LOCATION.test(location)) {
     const { S3Target } = await import('../backup/s3/s3-target.ts');
     return S3Target.open(location, { addressing: flags.s3Addressing, note: warn });
   }

@@ -16,6 +16,7 @@ import { parseInteger } from '../flags/flag-values.ts';
 import { parseHosts } from '../flags/host-list.ts';
 import { CumulativeOption } from '../flags/repeated-flags.ts';
 import { printJson } from '../print-json.ts';
+import { restrictFlags } from '../flags/mode-flags.ts';
 import { addExamples } from '../command-help.ts';
 
 type Kind = 'init' | 'node' | 'client';
@@ -53,7 +54,7 @@ export function certCommand(): Command {
     .addOption(
       new CumulativeOption(
         '--host <list>',
-        'additional host names and addresses of the node, separated by commas',
+        'additional host names and addresses of the node, separated by commas; a renewal keeps them by default',
       ).argParser(moreHosts),
     )
     .option(
@@ -75,7 +76,8 @@ export function certCommand(): Command {
     ],
   });
   return command.action(async (kind: Kind, name: string | undefined, flags: CertFlags) => {
-    const mistake = mistakeIn(kind, name, flags);
+    restrictFlags(command, ['--host'], kind === 'node', 'torc cert node');
+    const mistake = mistakeIn(kind, name);
     if (mistake !== undefined) command.error(`error: ${mistake}`);
     try {
       await make(kind, name ?? AUTHORITY, flags);
@@ -91,8 +93,7 @@ function moreHosts(text: string, before: readonly string[] = []): readonly strin
   return [...before, ...parseHosts(text)];
 }
 
-function mistakeIn(kind: Kind, name: string | undefined, { host }: CertFlags): string | undefined {
-  if (host !== undefined && kind !== 'node') return '--host is only valid with torc cert node';
+function mistakeIn(kind: Kind, name: string | undefined): string | undefined {
   if (kind === 'init')
     return name === undefined ? undefined : 'torc cert init takes no name; use --dir to choose the directory';
   if (name === undefined) return `missing ${kind} name: use torc cert ${kind} NAME`;
@@ -103,7 +104,7 @@ function mistakeIn(kind: Kind, name: string | undefined, { host }: CertFlags): s
     : `"${name}" is not a valid name: use up to 64 letters, digits, dots, _ and -`;
 }
 
-async function make(kind: Kind, name: string, { dir, host = [], days, force, json }: CertFlags): Promise<void> {
+async function make(kind: Kind, name: string, { dir, host, days, force, json }: CertFlags): Promise<void> {
   const [certFile, keyFile] = [join(dir, `${name}.crt`), join(dir, `${name}.key`)];
   const existing = [certFile, keyFile].find((file) => existsSync(file));
   if (existing !== undefined && (kind === 'init' || !force)) {
@@ -115,7 +116,8 @@ async function make(kind: Kind, name: string, { dir, host = [], days, force, jso
   const authority = kind === 'init' ? undefined : authorityIn(dir);
   const wantedMs = Date.now() + (days ?? (kind === 'init' ? AUTHORITY_DAYS : CERTIFICATE_DAYS)) * DAY_MS;
   const endsMs = Math.min(wantedMs, authority?.endsMs ?? Infinity);
-  const hosts = kind === 'node' ? [...new Set([normalizeHost(name) ?? [], host, LOOPBACK].flat())] : [];
+  const hosts =
+    kind === 'node' ? [...new Set([normalizeHost(name) ?? [], host ?? hostsIn(certFile), LOOPBACK].flat())] : [];
   const role = kind === 'node' ? 'node' : 'client';
   const { cert, key } = await (authority ? issue(authority, { role, name, hosts, endsMs }) : makeAuthority(endsMs));
   mkdirSync(dir, { recursive: true });
@@ -125,6 +127,13 @@ async function make(kind: Kind, name: string, { dir, host = [], days, force, jso
   if (json) return printJson({ certFile, keyFile, validUntil, hosts });
   const forHosts = hosts.length === 0 ? '' : `, for ${hosts.join(', ')}`;
   process.stdout.write(`created ${certFile} and ${keyFile}, valid until ${validUntil}${forHosts}\n`);
+}
+
+/** Returns the host names and addresses of the certificate that is being renewed, if there is one. */
+function hostsIn(certFile: string): string[] {
+  const [cert] = existsSync(certFile) ? parsePemCertificates(certFile, readCredentialFile(certFile)) : [];
+  const names = [...(cert?.subjectAltName ?? '').matchAll(/(?:^|, )(?:DNS|IP Address):([^,]+)/g)];
+  return names.map(([, host = '']) => normalizeHost(host) ?? host);
 }
 
 /** Loads the CA certificate that matches the CA key. The file may hold several, as it does during CA rotation. */

@@ -25,6 +25,7 @@ import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/nod
 import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { numericCell, renderTable, sizeCell } from '../table.ts';
+import { restrictFlags } from '../flags/mode-flags.ts';
 import { addExamples } from '../command-help.ts';
 
 const LAYOUTS = { shard: 'sharded', unshard: 'unsharded' } as const satisfies Record<string, ShardingLayout>;
@@ -43,8 +44,6 @@ type DbFlags = NodeConnectionFlags & {
   readonly keep?: number;
 };
 
-const DEFAULT_POLICY = 'allkeys-lru';
-
 export function dbCommand(): Command {
   const command = new Command('db')
     .summary('list the databases, or change their layouts, budgets, levels and feeds')
@@ -57,9 +56,10 @@ export function dbCommand(): Command {
       parseSize(text, 0, MAX_BUDGET_BYTES),
     )
     .addOption(
-      new Option('--policy <policy>', `for "cache": which keys are evicted (default: ${DEFAULT_POLICY})`).choices(
-        EVICTION_POLICIES,
-      ),
+      new Option(
+        '--policy <policy>',
+        'for "cache": which keys are evicted (default: unchanged, or allkeys-lru for a new budget)',
+      ).choices(EVICTION_POLICIES),
     )
     .option('--read <level>', 'for "levels": the level of reads, or "default" for that of each node', parseDefaultLevel)
     .option('--write <level>', 'for "levels": the level of writes, or "default"', parseDefaultLevel)
@@ -68,7 +68,11 @@ export function dbCommand(): Command {
       'for "levels", "cache" and "uncache": wait this long for every member to store the change, and fail if one has not',
       parseDuration,
     )
-    .option('--keep <time>', 'for "feed": how long changes are kept (default: 24h)', parseDuration)
+    .option(
+      '--keep <time>',
+      'for "feed": how long changes are kept (default: unchanged, or 24h for a new feed)',
+      parseDuration,
+    )
     .option('--force', 'shard a database although it has run commands that would then fail', false)
     .option('--no-wait', 'exit as soon as the change has started')
     .option('--json', 'print the output as JSON', false);
@@ -96,12 +100,13 @@ export function dbCommand(): Command {
 
 function run(action: Action, list: string | undefined, flags: DbFlags, command: Command): Promise<void> {
   const levels = [...(flags.read ? ['READ', flags.read] : []), ...(flags.write ? ['WRITE', flags.write] : [])];
-  if (action !== 'levels' && levels.length > 0) command.error('error: --read and --write belong to torc db levels');
-  if (action !== 'cache' && (flags.max ?? flags.policy) !== undefined)
-    command.error('error: --max and --policy belong to torc db cache');
-  if (flags.timeout !== undefined && levels.length === 0 && action !== 'cache' && action !== 'uncache')
-    command.error('error: --timeout belongs to changes with torc db levels, cache and uncache');
-  if (action !== 'feed' && flags.keep !== undefined) command.error('error: --keep belongs to torc db feed');
+  const changesSettings = levels.length > 0 || action === 'cache' || action === 'uncache';
+  restrictFlags(command, ['--read', '--write'], action === 'levels', 'torc db levels');
+  restrictFlags(command, ['--max', '--policy'], action === 'cache', 'torc db cache');
+  restrictFlags(command, ['--timeout'], changesSettings, 'changes with torc db levels, cache and uncache');
+  restrictFlags(command, ['--keep'], action === 'feed', 'torc db feed');
+  restrictFlags(command, ['--force'], action === 'shard', 'torc db shard');
+  restrictFlags(command, ['--no-wait'], action in LAYOUTS, 'torc db shard and unshard');
   if (action === 'list' && list !== undefined) command.error('error: torc db list takes no databases');
   if (action === 'list' || (action === 'levels' && levels.length === 0))
     return runAndPrintExpectedErrors(() => show(flags, ['LIST']));
@@ -112,10 +117,10 @@ function run(action: Action, list: string | undefined, flags: DbFlags, command: 
   if (action === 'levels') return runAndPrintExpectedErrors(() => changeSettings(flags, 'LEVELS', list, ...levels));
   if (action === 'feed' || action === 'unfeed') return runAndPrintExpectedErrors(() => editFeeds(flags, action, list));
   if (action === 'cache') {
-    const { max, policy = DEFAULT_POLICY } = flags;
-    if (max === undefined)
+    const budget = [flags.max, flags.policy].flatMap((value) => value?.toString() ?? []);
+    if (budget.length === 0)
       return command.error(`error: missing budget: use torc db cache ${list} --max 10gb, for example`);
-    return runAndPrintExpectedErrors(() => changeSettings(flags, 'CACHE', list, String(max), policy));
+    return runAndPrintExpectedErrors(() => changeSettings(flags, 'CACHE', list, ...budget));
   }
   return runAndPrintExpectedErrors(async () => {
     const refusal = action === 'shard' ? await checkDatabasesSafeToShard(flags, list) : undefined;

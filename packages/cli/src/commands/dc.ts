@@ -16,6 +16,7 @@ import {
 import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countWithNounText, renderTable } from '../table.ts';
+import { restrictFlags } from '../flags/mode-flags.ts';
 import { addExamples } from '../command-help.ts';
 import { colourText } from '../terminal.ts';
 import { addMembershipChangeOptions } from './change.ts';
@@ -49,7 +50,13 @@ export function dcCommand(): Command {
     ],
   });
   return command.action((action: DcEvacuateFenceOrFailbackAction | 'list', dc: string | undefined, flags: DcFlags) => {
-    if (flags.acceptLoss && action !== 'fence') command.error('error: --accept-loss is only valid with torc dc fence');
+    restrictFlags(command, ['--accept-loss'], action === 'fence', 'torc dc fence');
+    restrictFlags(
+      command,
+      ['--yes', '--dry-run', '--no-wait'],
+      action !== 'list',
+      'torc dc evacuate, fence and failback',
+    );
     if (action === 'list' && dc !== undefined) command.error('error: torc dc list takes no name');
     if (action === 'list') return runAndPrintExpectedErrors(() => list(flags));
     if (dc === undefined) return command.error(`error: missing data centre name: use torc dc ${action} NAME`);

@@ -21,6 +21,7 @@ import type { ImportSummary } from '../import/tally.ts';
 import { ImportTarget } from '../import/target/target.ts';
 import { EXIT_FAILED, runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
+import { flagsOfGroups, restrictFlags } from '../flags/mode-flags.ts';
 import { addExamples } from '../command-help.ts';
 
 interface ImportFlags extends NodeConnectionFlags, SourceFlags {
@@ -72,9 +73,11 @@ export function importCommand(): Command {
     ],
     notes: ['To move a running server with little downtime: torc import redis://host:6379 --follow.'],
   });
-  return command.action((sources: readonly string[], flags: ImportFlags) =>
-    runAndPrintExpectedErrors(() => runImport(sources, flags)),
-  );
+  return command.action((sources: readonly string[], flags: ImportFlags) => {
+    const hasServer = sources.some((source) => source.includes('://'));
+    restrictFlags(command, flagsOfGroups(command, 'Source server:'), hasServer, 'a source such as redis://host:6379');
+    return runAndPrintExpectedErrors(() => runImport(sources, flags));
+  });
 }
 
 async function runImport(texts: readonly string[], flags: ImportFlags): Promise<number> {

@@ -1,8 +1,9 @@
 /** `torc replicas`: shows the replication factor, or changes it while the ring serves. */
 import process from 'node:process';
 import { Command } from 'commander';
-import { formatReplicationFactor, parseReplicas } from '@torc/server/settings/replicas';
+import { parseReplicasChange } from '@torc/server/settings/replicas';
 import type { ReplicationStatus } from '@torc/server/status';
+import { restrictFlags } from '../flags/mode-flags.ts';
 import { addExamples } from '../command-help.ts';
 import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { sendAdminCommandForJson } from '../membership-changes/ask-changes.ts';
@@ -22,9 +23,10 @@ export function replicasCommand(): Command {
     .description(
       'Show how many replicas each key has, and which failures the ring survives. With a factor, add or drop replicas of all databases while the ring serves.',
     )
-    .argument('[factor]', 'a number from 1 to 15, or one for each data centre, such as east=3,west=2', (text) =>
-      formatReplicationFactor(rethrowAsArgumentError(() => parseReplicas(text))),
-    );
+    .argument('[factor]', 'a number from 1 to 15, or one for each data centre, such as east=3,west=2', (text) => {
+      rethrowAsArgumentError(() => parseReplicasChange(text));
+      return text.replaceAll(/\s/g, '');
+    });
   addMembershipChangeOptions(command);
   addExamples(command, {
     examples: [
@@ -32,12 +34,18 @@ export function replicasCommand(): Command {
       ['torc replicas 2 --dry-run', 'show the plan only'],
     ],
     notes: [
-      'Each replica needs its own host, so add the nodes first. A data centre that the factor omits gets no replicas.',
+      'Each replica needs its own host, so add the nodes first. A data centre that the factor omits keeps its count, and west=0 drops the replicas of west.',
     ],
   });
-  return command.action((factor: string | undefined, flags: MembershipChangeFlags) =>
-    runAndPrintExpectedErrors(() => run(factor, flags)),
-  );
+  return command.action((factor: string | undefined, flags: MembershipChangeFlags) => {
+    restrictFlags(
+      command,
+      ['--yes', '--dry-run', '--no-wait'],
+      factor !== undefined,
+      'a change, such as torc replicas 3',
+    );
+    return runAndPrintExpectedErrors(() => run(factor, flags));
+  });
 }
 
 async function run(factor: string | undefined, flags: MembershipChangeFlags): Promise<number> {

@@ -64,9 +64,9 @@ export class StartCommand extends Command {
     const options = this.options.filter(({ helpGroupHeading }) => helpGroupHeading !== REDIS_FLAGS_GROUP);
     const { own, ...redisFlags } = splitRedisFlags(args, options);
     this.redisFlags = redisFlags;
-    const warnings = watchRepeatedFlags(this);
+    const repetitions = watchRepeatedFlags(this);
     const parsed = super.parseOptions(own);
-    this.flagWarnings = warnings();
+    this.flagWarnings = repetitions().map(({ warning }) => warning);
     return parsed;
   }
 }

@@ -9,6 +9,7 @@ import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/nod
 import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { renderTable } from '../table.ts';
+import { restrictFlags } from '../flags/mode-flags.ts';
 import { addExamples } from '../command-help.ts';
 
 /** Request timeout. It exceeds the node's own timeout for replacing the voters. */
@@ -43,8 +44,7 @@ export function topologyCommand(): Command {
     ],
   });
   return command.action((action: 'history' | 'recover', flags: TopologyFlags) => {
-    if (action === 'history' && flags.acceptLoss)
-      command.error('error: --accept-loss is only valid with torc topology recover');
+    restrictFlags(command, ['--accept-loss'], action === 'recover', 'torc topology recover');
     return runAndPrintExpectedErrors(() => (action === 'history' ? history(flags) : recover(flags)));
   });
 }

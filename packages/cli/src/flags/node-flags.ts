@@ -25,7 +25,7 @@ export interface NodeConnectionFlags {
 
 /** The heading of the connection options in `--help`. */
 export const CONNECTION_HELP_GROUP = 'Connection:';
-const LOGIN_GROUP = 'User and TLS:';
+export const LOGIN_HELP_GROUP = 'User and TLS:';
 
 const MAX_PEM_BYTES = 1024 * 1024;
 
@@ -55,7 +55,7 @@ export function addNodeConnectionOptions(command: Command): void {
     ).env('TORC_TLS_SERVER_NAME'),
   ];
   for (const option of node) command.addOption(option.helpGroup(CONNECTION_HELP_GROUP));
-  for (const option of login) command.addOption(option.helpGroup(LOGIN_GROUP));
+  for (const option of login) command.addOption(option.helpGroup(LOGIN_HELP_GROUP));
   command.hook('preAction', () => {
     try {
       resolveNodeFlags(command);

@@ -12,8 +12,8 @@ export class CumulativeOption extends Option {}
 /** The values of these flags may contain a password. */
 const SECRET_VALUE = /<(secret|url)>/;
 
-/** Call before `command` parses its arguments. The result returns a warning for each flag that has lost a value. */
-export function watchRepeatedFlags(command: Command): () => string[] {
+/** Call before `command` parses its arguments. The result lists the flags that have lost a value. */
+export function watchRepeatedFlags(command: Command): () => { flag: string; warning: string }[] {
   const options = command.options.filter((option) => !(option instanceof CumulativeOption));
   const given = options.map((option) => {
     const values: string[] = [];
@@ -21,9 +21,11 @@ export function watchRepeatedFlags(command: Command): () => string[] {
     return { option, values };
   });
   return () =>
-    given.flatMap(
-      ({ option, values }) => repetitionWarning(`--${option.name()}`, values, SECRET_VALUE.test(option.flags)) ?? [],
-    );
+    given.flatMap(({ option, values }) => {
+      const flag = `--${option.name()}`;
+      const warning = repetitionWarning(flag, values, SECRET_VALUE.test(option.flags));
+      return warning === undefined ? [] : { flag, warning };
+    });
 }
 
 /** Returns a warning unless all values are equal. */

@@ -78,12 +78,16 @@ export class JsonLinesDecoder {
     if (this.#open !== undefined && (type !== this.#open.type || !isSameKey(keyOf(record), this.#open.key))) {
       throw new CodecError('the previous record has "more": true, but this one has another key or type');
     }
+    if (this.#open !== undefined && ![undefined, this.#open.key.expiresAtMs].includes(keyOf(record).expiresAtMs)) {
+      throw new CodecError('"expiresAtMs" differs from that of the first record of this key');
+    }
     if (type === 'library') {
       yield {
         kind: 'library',
         code: parseJsonBytes(parseJsonObject(record, 'a library', ['type', 'value'])['value'], '"value"'),
       };
     } else if (type === 'string' && record['incomplete'] === true) {
+      parseJsonObject(record, 'the record', [...STRING_PROPERTIES, 'incomplete']);
       yield { kind: 'skipped', key: keyOf(record), reason: 'too-large', detail: 'a value whose export is incomplete' };
     } else if (type === 'string') {
       parseJsonObject(record, 'the record', STRING_PROPERTIES);

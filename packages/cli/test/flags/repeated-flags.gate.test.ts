@@ -1,6 +1,7 @@
-/** No command drops the value of a repeated flag without a warning. */
+/** No command silently ignores a flag, or the value of a repeated one. */
 import assert from 'node:assert/strict';
 import { type TestContext, test } from 'node:test';
+import { CommanderError } from 'commander';
 import { readStartConfig, type StartConfig, startCommand } from '../../src/commands/start.ts';
 import { torcProgram } from '../../src/program.ts';
 import { translateDirectives } from '../../src/redis-conf/translate.ts';
@@ -19,7 +20,9 @@ async function warningsOf(context: TestContext, line: string): Promise<string> {
   const program = await torcProgram('', words[0]);
   program.commands[0]?.action(() => {});
   const { mock } = context.mock.method(process.stderr, 'write', () => true);
-  program.parse(words, { from: 'user' });
+  await program
+    .parseAsync(words, { from: 'user' })
+    .catch((error: unknown) => assert.ok(error instanceof CommanderError));
   mock.restore();
   return mock.calls.map((call) => String(call.arguments[0])).join('');
 }
@@ -43,10 +46,9 @@ test('torc start uses the last value of a repeated flag, and names the ignored o
   }
 });
 
-test('the other commands warn on standard error', async (context) => {
+test('torc dev warns of a repeated flag, and the other commands refuse it', async (context) => {
+  assert.match(await warningsOf(context, 'dev --sharded 0 --sharded 1'), /^warning: --sharded is repeated.*\n$/);
   for (const line of [
-    'dev --replicas 3 --replicas 1',
-    'dev --sharded 0 --sharded 1',
     'add 127.0.0.1:7380 --replicas east=2 --replicas west=1',
     'export file --databases 0 --databases 1',
     'backup restore folder --databases 0 --databases 1',
@@ -55,7 +57,30 @@ test('the other commands warn on standard error', async (context) => {
     'compact --node n1 --node n2',
     'status --port 7379 --port 7380',
   ]) {
-    assert.match(await warningsOf(context, line), new RegExp(`^warning: ${line.split(' ').at(-2)} is repeated.*\n$`));
+    assert.match(await warningsOf(context, line), new RegExp(`^error: ${line.split(' ').at(-2)} is repeated`));
+  }
+});
+
+test('a flag that the chosen action would ignore is a usage error', async () => {
+  for (const line of [
+    'db unshard 1 --force',
+    'db cache 1 --max 1mb --no-wait',
+    'db feed 1 --policy=noeviction',
+    'dc --dry-run',
+    'replicas --yes',
+    'topology history --accept-loss',
+    'autoscale demo --host=localhost',
+    'autoscale demo --user=ann',
+    'backup list folder --s3-addressing=path',
+    'backup create folder --dry-run',
+    'import dump.rdb --source-tls-ca=ca.crt',
+    'cert client app --host=a',
+  ]) {
+    const words = line.split(' ');
+    const program = await torcProgram('', words[0]);
+    program.commands[0]?.configureOutput({ writeErr: () => {} });
+    const message = new RegExp(`^error: ${words.at(-1)?.split('=')[0]} applies only to`);
+    await assert.rejects(program.parseAsync(words, { from: 'user' }), { message });
   }
 });
 

@@ -77,6 +77,9 @@ test('an invalid file is reported with the line and the cause', () => {
     assert.throws(() => decoded(file), { message: new RegExp(`^line 3: .*${cause.source}`) });
   }
   const interrupted = '{"key":"a","type":"set","value":["b"],"more":true}\n{"key":"b","type":"set","value":["b"]}';
+  const head = '{"key":"k","type":"list","value":["a"]';
+  assert.throws(() => decoded(`${head},"more":true}\n${head},"expiresAtMs":1}`), { message: /^line 2: "expiresAtMs"/ });
+  assert.throws(() => decoded('{"key":"k","incomplete":true,"ttl":1}'), { message: /^line 1: .*ttl/ });
   assert.throws(() => decoded(interrupted), { message: /^line 2: .*another key/ });
 });
 

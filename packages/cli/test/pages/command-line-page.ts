@@ -23,9 +23,10 @@ is quoted, with \`\\xNN\` escapes. In JSON, valid UTF-8 is a string, and other b
 \`--hex\` to enter or list keys that cannot be typed in a shell. \`torc get\` writes at most one value to a pipe, because
 concatenated values could not be separated again.
 
-**Repeated flags.** The last value is used, with a warning, so give a list in one flag: \`--replicas east=2,west=1\`. Only
-these flags add up: \`--disable-commands\`, \`--rename-command\`, \`--user\` and \`--include\` of \`torc start\`,
-\`torc import --map\`, and \`torc cert --host\`.
+**Mistakes.** An unknown flag, a surplus argument, and a flag that does not apply to the chosen action are usage errors.
+So is a flag that is repeated with another value, so give a list in one flag: \`--databases 0,1\`. Only \`torc start\` and
+\`torc dev\` use the last value, as \`redis-server\` does, and warn. These flags add up: \`--disable-commands\`,
+\`--rename-command\`, \`--user\` and \`--include\` of \`torc start\`, \`torc import --map\`, and \`torc cert --host\`.
 
 **Colours** are only used on terminals. Set \`NO_COLOR\` to turn them off.
 

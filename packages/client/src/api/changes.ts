@@ -26,7 +26,7 @@ export const CHANGES_OPTIONS: KnownOptions<ChangesOptions> = {
 
 /** The options of `Store.startFeed`. */
 export interface FeedOptions extends CallOptions {
-  /** How long a reader may stay away without having to list all keys again. Default: one day. */
+  /** How long a reader may stay away without having to list all keys again. Default: as it is, or one day. */
   readonly keepSeconds?: number | undefined;
 }
 

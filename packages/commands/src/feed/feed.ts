@@ -38,7 +38,8 @@ export const torcFeed: ContainerCommandRow = {
   shared: { flags: ['readonly', ...OUTSIDE_TRANSACTIONS], tips: ['nondeterministic_output'] },
   subcommands: {
     start: {
-      summary: 'Starts logging the names of changed keys, or changes how long they are kept: one day by default.',
+      summary:
+        'Starts logging the names of changed keys, or changes how long they are kept. Without KEEP, that time stays, or is one day for a new feed.',
       syntax: '[KEEP seconds:integer]',
       flags: ['admin', ...OUTSIDE_TRANSACTIONS],
       ...defineAsyncCommandHandlers(start),
@@ -74,14 +75,17 @@ export const torcFeed: ContainerCommandRow = {
 async function start(call: Call): Promise<ReplyRenderer> {
   const { args, node } = call;
   if (args.count !== 2 && (args.count !== 4 || !call.isWord(2, 'keep'))) return renderError(SYNTAX_ERROR);
-  const keepSeconds = args.count === 2 ? DEFAULT_KEEP_SECONDS : (call.integer(3) ?? 0);
-  if (keepSeconds < 1 || keepSeconds > MAX_KEEP_SECONDS)
+  const keepSeconds = args.count === 2 ? undefined : (call.integer(3) ?? 0);
+  if (keepSeconds !== undefined && (keepSeconds < 1 || keepSeconds > MAX_KEEP_SECONDS))
     return renderError(`ERR KEEP must be from 1 to ${MAX_KEEP_SECONDS} seconds`);
   if (node.pendingFormats.feeds !== undefined) await node.pendingFormats.feeds.attempt();
   const pending = node.pendingFormats.feeds;
   if (pending !== undefined)
     return renderError(`UNAVAILABLE this ring cannot have a feed yet, because ${pending.obstacle}`);
-  return edit(call, { action: 'start', keepSeconds });
+  if (keepSeconds !== undefined) return edit(call, { action: 'start', keepSeconds });
+  const status = await readFeedStatus(call, call.db);
+  if ('outcome' in status) return renderRejectedRequest(status);
+  return edit(call, { action: 'start', keepSeconds: status.keepSeconds || DEFAULT_KEEP_SECONDS });
 }
 
 async function edit({ db, node, ringHost }: Call, wanted: FeedEdit): Promise<ReplyRenderer> {
@@ -127,7 +131,8 @@ function parseReadOptions(call: Call): Pick<FeedQuery, 'prefix' | 'maxKeys'> | s
   let [prefix, maxKeys] = [PRESENT.prefix, DEFAULT_PAGE_KEYS];
   for (let at = 3; at < args.count; at += 2) {
     const [start = 0, end = 0] = [args.starts[at + 1], args.ends[at + 1]];
-    if (at + 1 === args.count) return SYNTAX_ERROR;
+    const isRepeated = at > 3 && call.isWord(at, 'count') === call.isWord(3, 'count');
+    if (at + 1 === args.count || isRepeated) return SYNTAX_ERROR;
     if (call.isWord(at, 'count')) maxKeys = call.integer(at + 1) ?? 0;
     else if (!call.isWord(at, 'prefix')) return SYNTAX_ERROR;
     else if (end - start > node.limits.keyBytes) return 'ERR the prefix is longer than a key may be';

@@ -52,6 +52,7 @@ function parse(call: Call): NamePageOptions | string {
   const bounds: { min?: Bound | undefined; max?: Bound | undefined } = {};
   let [isReverse, count, type] = [false, DEFAULT_KEYS_PER_RANGE_PAGE, undefined as NamePageOptions['type']];
   let indexWaitMs = INDEX_WAIT_MS;
+  const seen = new Set<string>();
   for (let at = 2; at < args.count; at += 1) {
     if (call.isWord(at, 'rev') || call.isWord(at, 'nowait')) {
       if (call.isWord(at, 'rev')) isReverse = true;
@@ -59,7 +60,8 @@ function parse(call: Call): NamePageOptions | string {
       continue;
     }
     const option = (['min', 'max', 'count', 'type'] as const).find((word) => call.isWord(at, word));
-    if (option === undefined || (at += 1) === args.count) return SYNTAX_ERROR;
+    if (option === undefined || seen.has(option) || (at += 1) === args.count) return SYNTAX_ERROR;
+    seen.add(option);
     if (option === 'count') {
       count = call.integer(at) ?? 0;
       if (count < 1 || count > MAX_KEYS_PER_RANGE_PAGE) return `ERR COUNT must be from 1 to ${MAX_KEYS_PER_RANGE_PAGE}`;

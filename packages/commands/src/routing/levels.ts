@@ -125,7 +125,7 @@ export function parseLevelsChange(call: Call, first: number): LevelsChange | str
   const change: LevelsChange = {};
   for (let arg = first; arg < call.args.count; arg += 2) {
     const access = call.isWord(arg, 'read') ? 'read' : call.isWord(arg, 'write') ? 'write' : undefined;
-    if (access === undefined || arg + 1 === call.args.count) return SYNTAX_ERROR;
+    if (access === undefined || access in change || arg + 1 === call.args.count) return SYNTAX_ERROR;
     const level = call.isWord(arg + 1, 'default') ? 'default' : parseConsistencyLevelArg(call, arg + 1);
     if (typeof level === 'object') return level.problem;
     change[access] = level;

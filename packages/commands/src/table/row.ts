@@ -18,13 +18,13 @@ import type {
   CommandTransactionTraits,
 } from '../command.ts';
 import { wrongArity } from '../errors.ts';
-import { arityOf, helpLines } from './syntax.ts';
+import { arityOf, helpLines, maxArityOf } from './syntax.ts';
 
 type CallTraits = 'isBlind' | 'isHintable' | 'isSeparable' | 'hasShortReply' | 'comesAfterAll';
 
 /** Specify `arity` only if Redis reports a different arity than the syntax implies. */
 interface Declaration<Server extends ServicesForCommands>
-  extends Partial<Omit<CommandInfo, 'name' | 'keySpecs'>>,
+  extends Partial<Omit<CommandInfo, 'name' | 'keySpecs' | 'maxArity'>>,
     Partial<CommandHandlers<Server>>,
     Omit<CommandRoutingTraits, CallTraits | 'replyIfChanged'>,
     Partial<Record<CallTraits, boolean | ArgsPredicate>>,
@@ -127,10 +127,12 @@ function command(row: CommandTableRow, group: CommandGroup, subcommands?: readon
   const returnsData = !writes || keySpecs.length === 0 || keySpecs.some((spec) => spec.flags.includes('access'));
   const isSplit = acrossSlots !== undefined && acrossSlots !== 'values';
   assert(!isSplit || (keys[0] === 1 && keys[1] === -1), `to be split, ${name} must have keys in all its arguments`);
+  const wholeSyntax = `${name.replace('|', ' ')} ${row.syntax ?? ''}`;
   return {
     name,
     writes,
-    arity: row.arity ?? arityOf(`${name.replace('|', ' ')} ${row.syntax ?? ''}`),
+    arity: row.arity ?? arityOf(wholeSyntax),
+    maxArity: name.startsWith('torc.') && subcommands === undefined ? maxArityOf(wholeSyntax) : Infinity,
     flags,
     keys,
     isRead: flags.includes('readonly'),

@@ -44,6 +44,11 @@ export function arityOf(syntax: string): number {
   return least === wordsOf(call, Math.max) ? least : -least;
 }
 
+/** The largest number of words in a call, which may be `Infinity`. */
+export function maxArityOf(syntax: string): number {
+  return wordsOf(block(parseSyntax(syntax)), Math.max);
+}
+
 function wordsOf(argument: SyntaxArgument, pick: (...counts: number[]) => number): number {
   const { type, token, isOptional, isMultiple } = argument;
   const parts = argument.arguments.map((part) => wordsOf(part, pick));

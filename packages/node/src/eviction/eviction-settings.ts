@@ -3,7 +3,7 @@
  * eviction horizons. On a ring, the members merge their settings (`documents/shared-document-exchange.ts`).
  *
  * 1. The latest change of a setting wins. A command-line flag counts as a change only if it differs from the flag of
- *    the previous start, so a restart does not undo CONFIG SET.
+ *    the previous start, so a restart does not undo CONFIG SET. A setting that a change does not name keeps its value.
  * 2. The flags of a new data directory apply only if it creates a store or a ring. They get a timestamp that loses
  *    against every change, and against the flags of a founder that started earlier.
  */
@@ -23,9 +23,12 @@ import { EVICTION_DOCUMENT, type EvictionEntry } from './settings-document.ts';
  */
 const INITIAL_BEFORE_MS = 10_000_000_000;
 
+/** The settings of a database's first budget of its own, unless the change names others. */
+const FIRST_CACHE: Budget = { maxBytes: 0, policy: 'allkeys-lru' };
+
 export interface SettingsChange extends BudgetFlags {
   /** Gives databases their own budgets. With `undefined` as the budget, a database shares `maxmemory` again. */
-  readonly caches?: readonly { readonly db: number; readonly budget: Budget | undefined }[];
+  readonly caches?: readonly { readonly db: number; readonly budget: BudgetFlags | undefined }[];
 }
 
 export class EvictionSettings {
@@ -95,7 +98,7 @@ export class EvictionSettings {
   /** Applies the flags that differ from those of the last start. */
   async applyFlags(flags: BudgetFlags, engine: Pick<Engine, 'state' | 'setStates' | 'recovery'>): Promise<void> {
     if (engine.recovery.fresh) await this.applyInitialFlags(flags);
-    else await this.change(changedBudgetFlags(flags, this.maxmemory, engine));
+    else await this.change(changedBudgetFlags(flags, engine));
     recordBudgetFlags(flags, engine);
   }
 
@@ -117,9 +120,11 @@ export class EvictionSettings {
       const atMs = changeTimeMs(this.#find(name), this.#clock.wallMs());
       return value === undefined ? [] : [{ name, atMs, value }];
     };
-    const cacheEntries = caches.flatMap(({ db, budget }) =>
-      entry(`cache.${db}`, budget === undefined ? 'off' : `${budget.maxBytes} ${budget.policy}`),
-    );
+    const cacheEntries = caches.flatMap(({ db, budget }) => {
+      const current = this.cacheOf(db) ?? FIRST_CACHE;
+      const value = budget && `${budget.maxBytes ?? current.maxBytes} ${budget.policy ?? current.policy}`;
+      return entry(`cache.${db}`, value ?? 'off');
+    });
     return [
       ...entry('maxmemory', maxBytes?.toString()),
       ...entry('maxmemory-policy', policy),

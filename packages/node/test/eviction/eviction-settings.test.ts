@@ -44,10 +44,26 @@ test('a flag overrides CONFIG SET only when it changes', async () => {
   assert.equal((await directory.start({ maxBytes: 300 })).maxmemory.maxBytes, 300);
 });
 
-test('removing a flag undoes its own value, but not a later CONFIG SET', async () => {
+test('a start with fewer flags keeps the other settings', async () => {
   const directory = new Directory();
-  await scheduler.settle((await directory.start({ maxBytes: 100, policy: 'allkeys-lru' })).change({ maxBytes: 200 }));
+  await directory.start({ maxBytes: 100, policy: 'volatile-ttl' });
+  assert.deepEqual((await directory.start({ maxBytes: 200 })).maxmemory, { maxBytes: 200, policy: 'volatile-ttl' });
+  assert.deepEqual((await directory.start({ policy: 'noeviction' })).maxmemory, {
+    maxBytes: 200,
+    policy: 'noeviction',
+  });
   assert.deepEqual((await directory.start({})).maxmemory, { maxBytes: 200, policy: 'noeviction' });
+});
+
+test("a change of a database's budget keeps the part that it does not name", async () => {
+  const settings = await new Directory().start({});
+  const change = async (budget: Partial<Budget>, ...databases: number[]): Promise<unknown> => {
+    await scheduler.settle(settings.change({ caches: databases.map((db) => ({ db, budget })) }));
+    return databases.map((db) => Object.values(settings.cacheOf(db) ?? {}).join(' '));
+  };
+  await change({ maxBytes: 2, policy: 'noeviction' }, 1);
+  assert.deepEqual(await change({ maxBytes: 3 }, 1, 2), ['3 noeviction', '3 allkeys-lru']);
+  assert.deepEqual(await change({ policy: 'volatile-ttl' }, 1), ['3 volatile-ttl']);
 });
 
 test('a flag with the default value overrides CONFIG SET once, like any other value', async () => {

@@ -54,8 +54,14 @@ export const torcBackupCommand: ServerContainerCommand = {
       summary: 'Returns the databases, the partitions with their leaders, and the undelivered hints, as JSON.',
       complexity: 'O(P) with P partitions',
       syntax: '[TLS]',
-      run: ({ node, reply }) => jsonOrErrorReply(standaloneBackupPlan(node))(reply),
-      onRing: async (call, _, host) => jsonOrErrorReply(await ringBackupPlan(call.node, host, wantsTls(call))),
+      run: (call) =>
+        (isTlsMisspelt(call) ? renderError(SYNTAX_ERROR) : jsonOrErrorReply(standaloneBackupPlan(call.node)))(
+          call.reply,
+        ),
+      onRing: async (call, _, host) =>
+        isTlsMisspelt(call)
+          ? renderError(SYNTAX_ERROR)
+          : jsonOrErrorReply(await ringBackupPlan(call.node, host, wantsTls(call))),
     },
     snapshot: {
       since: '0.4.0',
@@ -64,6 +70,7 @@ export const torcBackupCommand: ServerContainerCommand = {
       syntax: '[TLS]',
       run: ({ reply }) => reply.error(`ERR ${NO_JOINT_SNAPSHOTS}`),
       async onRing(call, _, host) {
+        if (isTlsMisspelt(call)) return renderError(SYNTAX_ERROR);
         const member = memberOf(call.node);
         // The client may have learned of the ring's format from a member that knows a newer topology.
         if (member?.leaders.partitions.allowsTransactions !== true)
@@ -230,6 +237,10 @@ function atSnapshot(): Partial<ServerSubcommand> {
 
 function heldSnapshotsOf({ node }: Call): HeldSnapshots | undefined {
   return memberOf(node)?.transactions.heldSnapshots;
+}
+
+function isTlsMisspelt(call: Call): boolean {
+  return call.args.count > 2 && !wantsTls(call);
 }
 
 function wantsTls(call: Call): boolean {

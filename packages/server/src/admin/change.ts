@@ -4,12 +4,14 @@ import { NOT_AN_INTEGER, SYNTAX_ERROR } from '@torc/commands/args';
 import { COMMAND_REQUIRES_RING_ERROR } from '@torc/commands/errors';
 import { renderError, type ReplyRenderer } from '@torc/commands/render';
 import { MAX_NODES_PER_REQUEST } from '@torc/ring/membership/change-results';
+import { DEFAULT_REPLICAS, type ReplicationFactor, replicationFactorOf } from '@torc/ring/membership/initial-replicas';
+import { memberOf } from '@torc/control/member';
 import { SHARDING_LAYOUTS } from '@torc/control/status/database-status';
 import type { MembershipChangeCommand } from '../join/membership-change-handler.ts';
 import { type NewRingChoices, parseDatabaseList, pinnedShardingLayoutConflict } from '../settings/database-list.ts';
 import { parseAddress } from '../settings/node-address.ts';
 import { PeerListError } from '../settings/peer-list.ts';
-import { parseReplicas } from '../settings/replicas.ts';
+import { changedReplicas, parseReplicas, parseReplicasChange } from '../settings/replicas.ts';
 import type { ServerCommandCall, ServerContainerCommand, ServerSubcommand } from './server-info.ts';
 
 /** Maximum length of an argument. It fits an address with the longest valid host name. */
@@ -83,7 +85,7 @@ function parseChange(call: ServerCommandCall): MembershipChangeCommand | string 
   try {
     if (more > 0 && call.isWord(2, 'add')) return parseAddition(call);
     if (is('replace', 2)) return { kind: 'replace', node: text(3), at: parseAddress(text(4)) };
-    if (is('replicas', 1)) return { kind: 'replicas', factor: parseReplicas(call.text(3, MAX_FACTOR_CHARS)) };
+    if (is('replicas', 1)) return { kind: 'replicas', factor: requestedFactor(call) };
   } catch (error) {
     if (!(error instanceof PeerListError)) throw error;
     return `ERR ${error.message}`;
@@ -91,6 +93,13 @@ function parseChange(call: ServerCommandCall): MembershipChangeCommand | string 
   if (more > 0 && call.isWord(2, 'remove')) return parseRemoval(call);
   if (more % 2 === 0 && call.isWord(2, 'weight')) return parseWeights(call);
   return is('rebalance', 0) ? { kind: 'rebalance' } : SYNTAX_ERROR;
+}
+
+function requestedFactor(call: ServerCommandCall): ReplicationFactor {
+  const topology = memberOf(call.node)?.ring.topology;
+  const dcs = topology?.members.filter(({ state }) => state !== 'leaving').map(({ dc }) => dc) ?? [];
+  const current = topology === undefined ? DEFAULT_REPLICAS : replicationFactorOf(topology);
+  return changedReplicas(current, dcs, parseReplicasChange(call.text(3, MAX_FACTOR_CHARS)));
 }
 
 function parseRemoval(call: ServerCommandCall): MembershipChangeCommand | string {

@@ -40,6 +40,10 @@ export function requireUtf8(headers: IncomingHttpHeaders, body: Buffer): void {
   throw new HttpError('MEDIATYPE', 'JSON must be in UTF-8: convert the body, and correct the charset in Content-Type');
 }
 
+export function hasBody(headers: IncomingHttpHeaders): boolean {
+  return headers['transfer-encoding'] !== undefined || Number(headers['content-length'] ?? 0) > 0;
+}
+
 function hasOtherCoding(header: string | undefined, accepted: string): boolean {
   return header?.split(',').some((coding) => !['', accepted].includes(coding.trim().toLowerCase())) ?? false;
 }

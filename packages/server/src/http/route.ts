@@ -1,8 +1,9 @@
 /** Declares a route once, for both the router and the OpenAPI document. */
 import { type RouteConfig, z } from '@hono/zod-openapi';
+import { hasBody } from './body-headers.ts';
 import type { HttpApp } from './context.ts';
 import type { HttpExchange } from './http-exchange.ts';
-import { HTTP_STATUS_BY_ERROR_CODE } from './http-error.ts';
+import { HTTP_STATUS_BY_ERROR_CODE, HttpError } from './http-error.ts';
 
 /** Its `responses` list only successes. The errors are the same for all routes. */
 export type Route = RouteConfig;
@@ -23,7 +24,21 @@ const ERROR = z
 export function addRoute(app: HttpApp, route: Route, handler: Handler): void {
   const errors = Object.fromEntries(errorStatuses().map((status) => [status, errorRef(status)]));
   app.openAPIRegistry.registerPath({ ...route, responses: { ...route.responses, ...errors } });
-  app.on(route.method, route.path.replaceAll(/\{(\w+)\}/g, ':$1'), ({ env }) => handler(env));
+  app.on(route.method, route.path.replaceAll(/\{(\w+)\}/g, ':$1'), ({ env }) => {
+    requireDeclaredInput(route, env);
+    return handler(env);
+  });
+}
+
+/** A client that sends a body or a condition relies on it. The handler checks the parameters. */
+function requireDeclaredInput({ method, request }: Route, { incoming: { headers } }: HttpExchange): void {
+  if (request?.body === undefined && hasBody(headers))
+    throw new HttpError('ERR', `${method.toUpperCase()} takes no body: put the parameters into the query`);
+  if (method === 'post' && (headers['if-match'] ?? headers['if-none-match']) !== undefined)
+    throw new HttpError(
+      'ERR',
+      'If-Match and If-None-Match do not apply to commands: use an option such as IFDEQ or NX',
+    );
 }
 
 /** Adds the error responses, to which all routes refer, to the document. */

@@ -219,6 +219,11 @@ it('schemas that normalize or compute properties work without encode', async () 
   const ranked = z.array(z.object({ s: z.string() })).transform((all) => all.map(({ s }, rank) => ({ s, rank })));
   const reversed = await updated(ranked, '[{"s":"a","x":1},{"s":"b"}]', (old) => old.reverse());
   assert.equal(reversed, '[{"s":"b","rank":0},{"s":"a","rank":1,"x":1}]');
+  const rename = (old: object[]) => [{ ...old[0], s: ' c ' }, old[1]];
+  assert.equal(
+    await updated(z.array(z.object({ s: trimmed })), '[{"s":"a","x":1},{"s":"b"}]', rename),
+    '[{"s":"c","x":1},{"s":"b"}]',
+  );
 });
 
 it('with encode, writes and updates take the type that reads return', async () => {

@@ -18,7 +18,7 @@ export const torcAutoscale: AdminCommandRow = {
   run: ({ reply }) => reply.error(COMMAND_REQUIRES_RING_ERROR),
   async onRing(call, { scaled }, { autoscaler }) {
     const { count } = call.args;
-    if (count > 2 || (count === 2 && !call.isWord(1, 'look'))) return renderError(SYNTAX_ERROR);
+    if (count === 2 && !call.isWord(1, 'look')) return renderError(SYNTAX_ERROR);
     const status: AutoscaleStatus = {
       node: scaled.self,
       runner: scaled.activeAutoscaler ?? null,

@@ -4,7 +4,8 @@ import { usageWithoutKeys } from '@torc/node/usage/multi-slot-usage-record';
 import { type LevelsChange, requirementsOf, unmetRequirement } from '@torc/node/levels/default-levels';
 import type { RefusedTopologyChange } from '@torc/ring/membership/change-results';
 import { type DatabaseStatus, SHARDING_LAYOUTS, standaloneDatabases } from '@torc/control/status/database-status';
-import { type Budget, EVICTION_POLICIES, evictionPolicyNamed, parseRedisSize } from '@torc/node/eviction/budget';
+import type { BudgetFlags } from '@torc/node/eviction/budget-flags';
+import { EVICTION_POLICIES, evictionPolicyNamed, parseRedisSize } from '@torc/node/eviction/budget';
 import { SYNTAX_ERROR } from '../../args.ts';
 import { COMMAND_REQUIRES_RING_ERROR } from '../../errors.ts';
 import { readFeedStatus } from '../../feed/feed-shares.ts';
@@ -54,15 +55,13 @@ export const torcDb: AdminContainerCommand = {
     cache: {
       since: '0.3.0',
       summary:
-        'Gives each of these databases its own budget, as a size and an eviction policy, and returns all databases as JSON.',
-      syntax: 'databases size policy',
+        'Gives each of these databases its own budget, or changes the size or the eviction policy of that budget, and returns all databases as JSON. The first policy is allkeys-lru by default.',
+      syntax: 'databases <size [policy] | policy>',
       comesAfterAll: true,
       begin(call) {
-        const [maxBytes, policy] = [parseRedisSize(call.text(3)), evictionPolicyNamed(call.text(4))];
-        if (maxBytes === undefined) return Promise.resolve(renderError('ERR invalid size: use bytes, 100mb or 2gb'));
-        if (policy === undefined)
-          return Promise.resolve(renderError(`ERR invalid policy: use one of ${EVICTION_POLICIES.join(', ')}`));
-        return withDatabases(call, (databases) => setBudgets(call, databases, { maxBytes, policy }));
+        const budget = parseBudget(call);
+        if (typeof budget === 'string') return Promise.resolve(renderError(budget));
+        return withDatabases(call, (databases) => setBudgets(call, databases, budget));
       },
       run: ({ reply, result }) => (result as ReplyRenderer)(reply),
     },
@@ -122,12 +121,32 @@ async function withDatabases(
   return typeof databases === 'string' ? renderError(`ERR ${databases}`) : work(databases);
 }
 
+/** A string result is an error reply. */
+function parseBudget(call: AdminCall): BudgetFlags | string {
+  const policy = evictionPolicyNamed(call.text(call.args.count - 1));
+  if (call.args.count === 4 && policy !== undefined) return { policy };
+  const maxBytes = parseRedisSize(call.text(3));
+  if (maxBytes === undefined) return 'ERR invalid size: use bytes, 100mb or 2gb';
+  if (call.args.count === 5 && policy === undefined)
+    return `ERR invalid policy: use one of ${EVICTION_POLICIES.join(', ')}`;
+  return { maxBytes, policy };
+}
+
 async function setBudgets(
   call: AdminCall,
   databases: readonly number[],
-  budget: Budget | undefined,
+  budget: BudgetFlags | undefined,
 ): Promise<ReplyRenderer> {
-  const message = await call.node.evictor.change({ caches: databases.map((db) => ({ db, budget })) });
+  const { evictor } = call.node;
+  if (budget !== undefined && budget.maxBytes === undefined && (await evictor.readSettings())) {
+    const db = databases.find((one) => evictor.settings.cacheOf(one) === undefined);
+    if (db !== undefined)
+      return jsonOrErrorReply({
+        refused: 'invalid',
+        message: `database ${db} has no budget of its own yet: give a size too`,
+      });
+  }
+  const message = await evictor.change({ caches: databases.map((db) => ({ db, budget })) });
   if (message !== undefined) return jsonOrErrorReply({ refused: 'unavailable', message });
   return listDatabases(call);
 }

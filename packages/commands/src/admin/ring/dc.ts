@@ -41,7 +41,6 @@ export const torcQuiesceMemberCommand: AdminCommandRow = {
   syntax: 'node [milliseconds:integer]',
   run: ({ reply }) => reply.error(COMMAND_REQUIRES_RING_ERROR),
   async onRing(call, ring) {
-    if (call.args.count > 3) return renderError(SYNTAX_ERROR);
     const node = call.text(1, MAX_CHARS);
     if (call.args.count === 2) return jsonOrErrorReply(await ring.quiesce.status(node));
     const forMs = call.integer(2) ?? -1;

@@ -26,7 +26,6 @@ export const torcVoters: AdminCommandRow = {
   syntax: '[members]',
   run: ({ reply }) => reply.error(COMMAND_REQUIRES_RING_ERROR),
   async onRing(call, ring) {
-    if (call.args.count > 2) return renderError('ERR syntax error');
     if (call.args.count === 2) {
       const isDone = await ring.topology.recover(call.text(1, MAX_CHARS).split(','));
       return (reply) => reply.integer(Number(isDone));

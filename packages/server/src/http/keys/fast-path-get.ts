@@ -3,6 +3,7 @@
  * objects would add half to the cost of that request. All checks are shared with the route.
  */
 import type { IncomingMessage } from 'node:http';
+import { hasBody } from '../body-headers.ts';
 import type { HttpExchange } from '../http-exchange.ts';
 import { valueResponseHeaders } from '../responses.ts';
 import { readKey } from './key-routes.ts';
@@ -16,7 +17,7 @@ const JOINED_BYTES = 4096;
 
 export function isFastPathGet({ method, url = '', headers }: IncomingMessage): boolean {
   const isConditional = headers['if-match'] !== undefined || headers['if-none-match'] !== undefined;
-  return method === 'GET' && !isConditional && KEY_URL.test(url);
+  return method === 'GET' && !isConditional && !hasBody(headers) && KEY_URL.test(url);
 }
 
 /** Rejects with an `HttpError`, before anything is written. */

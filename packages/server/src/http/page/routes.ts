@@ -10,6 +10,7 @@ import { parseOptionallyQuotedBytes } from '../../bytes-text.ts';
 import type { RequestCommandRunner } from '../request-command-runner.ts';
 import type { HttpApp, HttpContext } from '../context.ts';
 import { HttpError } from '../http-error.ts';
+import { parseQuery } from '../parameters.ts';
 import { jsonResponse } from '../responses.ts';
 import { currentUserRightsOf, streamStatusFeed } from './event-stream.ts';
 import { StatusFeed } from './status-feed.ts';
@@ -22,9 +23,10 @@ const cursor = z
   .string()
   .regex(/^\d{1,20}(-\d{1,20})?$/)
   .nullable();
-const KEY_NAME = z.object({ db, key: z.string() });
-const VALUE_QUERY = z.object({ db, key: z.string(), cursor });
-const KEY_QUERY = z.object({
+const NO_PARAMETERS = z.strictObject({});
+const KEY_NAME = z.strictObject({ db, key: z.string() });
+const VALUE_QUERY = z.strictObject({ db, key: z.string(), cursor });
+const KEY_QUERY = z.strictObject({
   db,
   pattern: z.string(),
   type: z.enum(KEY_TYPES).nullable(),
@@ -58,6 +60,7 @@ export function addStatusPageRoutes(app: HttpApp, { info, closing }: HttpContext
     app.post(path, async ({ env }) => {
       const caller = await env.authenticate();
       caller.isLivePage = true;
+      parseQuery(NO_PARAMETERS, env.query);
       const body = parsed(schema, await env.jsonBody());
       const rights = currentUserRightsOf(info, caller);
       if (rights === undefined) throw new HttpError('NOAUTH', 'the credentials are no longer valid: sign in again');

@@ -212,7 +212,8 @@ function pairOf(from: unknown, to: unknown, isCertain = true): Pair {
     // The conversion may have sorted or filtered the array.
     const [all, keyed] = [new Set<unknown>(sources), sourcesByKey(sources, to)];
     const mayBeInOrder = sources.length === to.length && !to.every((element) => all.has(element));
-    areCertain &&= sources.length === 1 || keyed?.isCertain === true;
+    const changedCount = sources.filter((source, at) => !isUnchanged(source, to[at])).length;
+    areCertain &&= sources.length === 1 || (keyed?.isCertain ?? (mayBeInOrder && changedCount === 1));
     sources = keyed?.sources ?? (mayBeInOrder ? sources : undefined);
   }
   const names = isContainer(to) ? [...namesOf(to)] : [];
@@ -239,10 +240,11 @@ function sourcesByKey(from: unknown[], to: unknown[]): { sources: unknown[]; isC
     const isKey = byValue.size === from.length && !byValue.has(undefined) && !sources.includes(undefined);
     return isKey && new Set(sources).size === to.length ? [{ name, sources }] : [];
   });
-  const sources = keys[0]?.sources;
-  if (sources === undefined || keys.some((key) => key.sources.some((one, at) => one !== sources[at]))) return undefined;
-  const isNamed = keys.some(({ name }) => /(^|_)id$|Id$/.test(name) || typeof childOf(to[0], name) === 'string');
-  return { sources, isCertain: isNamed || isUnchanged(sources, to) };
+  const named = keys.filter(({ name }) => /(^|_)id$|Id$/.test(name) || typeof childOf(to[0], name) === 'string');
+  const [first, ...others] = named.length > 0 ? named : keys;
+  if (first === undefined || others.some((key) => key.sources.some((one, at) => one !== first.sources[at])))
+    return undefined;
+  return { sources: first.sources, isCertain: named.length > 0 || isUnchanged(first.sources, to) };
 }
 
 function parsedLeafOf(leaf: unknown): unknown {
