@@ -125,12 +125,8 @@ export class JsonCodec<T, Input> {
 
   /** Returns the form in which `put` would store a value that was read from `text`. */
   *#formOfStored(text: string, seen: unknown, place: Place): SchemaRuns<StoredForm> {
-    if (this.#encode === undefined) {
-      const schema = this.#schema;
-      return schema
-        ? yield* storedFormOf({ schema, text, output: copyTree(seen) }, place)
-        : { value: copyTree(seen), omitted: [] };
-    }
+    const schema = this.#schema;
+    if (schema && !this.#encode) return yield* storedFormOf({ schema, text, output: copyTree(seen) }, place);
     const value = copyTree(yield* this.#encoded(seen, place));
     // An update finds its changes by comparing results of `encode`, so those must be repeatable.
     const [difference] = differencesOf(value, copyTree(yield* this.#encoded(seen, place)));

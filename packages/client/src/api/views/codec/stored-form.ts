@@ -51,6 +51,7 @@ export interface StoredForm {
 export function* storedFormOf(run: SchemaRun, place: Place): SchemaRuns<StoredForm> {
   const input: unknown = JSON.parse(run.text);
   const changes = differencesOf(input, run.output);
+  if (changes.length === 0) return { value: input, omitted: [] };
   const refuse = (path: Path): never => {
     const isGenerated = partAt(input, path) === undefined && changes.every(({ to }) => to !== undefined);
     throw invalidAt(place, [{ message: isGenerated ? GENERATED : NEEDS_ENCODE, path }]);
