@@ -178,6 +178,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     );
 
     await other.kill();
+    await client.command('TORC.LEVEL', 'WRITE', 'sloppy');
     await until('a hint is accepted', 60_000, async () => (await client.command('SET', 'hinted', 'x')) === 'OK');
     const creating = place.sh('torc backup create hinted', survivor.port);
     // The backup writes its first file once it has given up waiting for the hint.

@@ -79,6 +79,7 @@ export async function startTorc(...flags: readonly string[]): Promise<Cluster> {
       await ring.waitForFailover();
     },
     async killMajority() {
+      await ask(seedPort, 'TORC.DB', 'LEVELS', 0, 'READ', 'sloppy', 'WRITE', 'sloppy');
       await ring.node(2).kill();
       await ring.waitForNodesUp(1, 1);
     },

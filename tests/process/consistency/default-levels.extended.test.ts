@@ -71,7 +71,7 @@ test('redis-cli gets four combinations of default write and read levels', option
   await check('alone');
 });
 
-test('without a majority, locks in a strict database fail, but a cache stays available', options, async () => {
+test('without a majority, locks fail, but a cache stays available', options, async () => {
   await using ring = await TorcRing.start({ flags: [...FEW_PARTITIONS, '--http-port', '0'] });
   const node = ring.node(1);
   await ring.run('torc db levels 1 --read strict --write strict && torc db levels 2 --read one --write one');
@@ -82,14 +82,14 @@ test('without a majority, locks in a strict database fail, but a cache stays ava
   for (const other of ring.nodes.slice(1)) freeze(other);
   await ring.waitForNodesUp(1, 1);
 
-  assert.equal(await lock(node, 0, 'locked'), 'True', 'without a setting, the answer may be stale');
+  assert.equal(await lock(node, 0, 'locked'), 'UNAVAILABLE', 'no setting is needed');
   assert.deepEqual(await Promise.all([lock(node, 1, 'locked'), lock(node, 1, 'acquire')]), [
     'UNAVAILABLE',
     'UNAVAILABLE',
   ]);
   assert.equal(await setAndGet(node, 2, 'cached'), 'OK cached');
   assert.deepEqual([await statusOf('db=1&level=one'), await statusOf('db=1')], [200, 503]);
-  assert.equal(await store.command(['EXISTS', 'job'], { level: 'quorum' }), 1);
+  assert.equal(await store.command(['EXISTS', 'job'], { level: 'sloppy' }), 1);
   const failure = { code: /^(unavailable|timed-out|unknown)$/ };
   await Promise.all([assert.rejects(store.delete('job'), failure), assert.rejects(store.get('job'), failure)]);
   assert.equal(await statusOf('db=1&level=one'), 200, 'the delete has left no hint');

@@ -28,7 +28,7 @@ export async function writeContinuously({ memoryMib, valueCount, usesTls = false
   const flags = ['--sharded', '1', '--memory', `${memoryMib}mb`];
   if (usesTls) flags.push('--tls-cluster', '--tls-port', '0', '--tls-auth-clients', 'no');
   await using ring = await TorcRing.start({
-    flags,
+    flags: [...flags, '--without-majority', 'serve'],
     flagsOf: async ({ name }) => (await authority?.node(name))?.flags ?? [],
   });
   await ring.waitUntilBalanced();

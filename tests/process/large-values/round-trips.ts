@@ -112,7 +112,7 @@ export function defineRoundTripTests(world: LargeValueScenario): void {
     const [alone, ...others] = world.ring.nodes as [TorcProcess, ...TorcProcess[]];
     await Promise.all(others.map((node) => node.kill()));
     await world.ring.waitForNodesUp(1, 1);
-    await run(alone, ['SET', 'hinted', VALUE]);
+    await run(alone, ['TORC.LEVEL', 'WRITE', 'sloppy'], ['SET', 'hinted', VALUE]);
     await Promise.all(others.map((node) => node.restart()));
     await waitUntilReplicasCaughtUp(world.ring.nodes);
     assertHasValue(await run(alone, ['TORC.LEVEL', 'READ', 'strict'], ['GET', 'hinted']), 'hint');

@@ -1,6 +1,6 @@
 /**
  * Tests the in-process cluster under network partitions, kills and stops. Calls at level `strict` must be linearizable,
- * and so must the `quorum` reads whose result claims to be. TORC_SEED=N reproduces the faults.
+ * and so must the `sloppy` reads whose result claims to be. TORC_SEED=N reproduces the faults.
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
@@ -21,7 +21,7 @@ function callerAt({ name, store }: ClusterNode, level: Level): TransactionClient
   const run = async ([command, key = '', value = '']: ModelCommandArgs): Promise<ModelReplyValue> => {
     if (command === 'GET') {
       const { values, met } = await store.read(key, { level });
-      if (level === 'quorum' && met === 'eventual') throw new TorcError('unavailable', 'served without a leader');
+      if (level === 'sloppy' && met === 'eventual') throw new TorcError('unavailable', 'served without a leader');
       return values[0]?.toString() ?? null;
     }
     if (command === 'DEL') return Number(await store.delete(key, { level }));
@@ -71,7 +71,7 @@ for (const nodes of [3, 5]) {
       load.add(callerAt(ring.node(1 + (n % nodes)), 'strict'), getSetDelCommandMix, random.fork(`client ${n}`), 10);
     }
     for (const node of ring.nodes) {
-      load.add(callerAt(node, 'quorum'), ([key]) => [[['GET', key]]], random.fork(`reader ${node.name}`), 10);
+      load.add(callerAt(node, 'sloppy'), ([key]) => [[['GET', key]]], random.fork(`reader ${node.name}`), 10);
     }
     for (const [name, fault] of [...Object.entries(FAULTS), ...Object.entries(FAULTS)]) {
       const victim = ring.node(1 + random.below(nodes));

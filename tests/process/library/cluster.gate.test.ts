@@ -162,14 +162,15 @@ describe('cluster', () => {
       assert.equal(String(await ring.node(3).store.get('k', { level: 'all' })), shown);
     }));
 
-  it('reads and writes report their consistency as `linearizable` with a majority up, and `eventual` without', () =>
+  it('reads and writes report their consistency as `linearizable` with a majority up, and at sloppy `eventual` without', () =>
     withCluster({ nodes: 3 }, async (ring) => {
       const { store } = ring.node(1);
       assert.equal((await store.put('met', 'met', { level: 'all', id: 'met' })).met, 'linearizable');
       assert.equal((await store.read('met', { level: 'strict' })).met, 'linearizable');
       await Promise.all([ring.node(2).kill(), ring.node(3).kill()]);
-      assert.equal((await store.put('met', 'hinted')).met, 'eventual');
-      const { met, values } = await store.read('met');
+      await assert.rejects(store.read('met'), { code: /unavailable|timed-out/ });
+      assert.equal((await store.put('met', 'hinted', { level: 'sloppy' })).met, 'eventual');
+      const { met, values } = await store.read('met', { level: 'sloppy' });
       assert.deepEqual([met, values.map(String)], ['eventual', ['hinted']]);
     }));
 

@@ -219,7 +219,7 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
 
     await ring.node(2).kill();
     await visit.says(/^n2 and n3 have been down for \d+ s\. \d+ partitions have no majority\./);
-    await client.command('SET', 'hinted', 'v');
+    await client.command('TORC.PUT', 'hinted', 'v', 'LEVEL', 'sloppy');
     await visit.card('Moves, repairs and hints').getByText('Delivering hints').waitFor();
     await Promise.all([ring.node(2).restart(), ring.node(3).restart()]);
     await visit.says('All is well.');

@@ -110,7 +110,7 @@ test('a member that was removed as dead saves its hints when it returns, and rev
       /"isAgreed": ?true/.test((await ring.run('torc topology history --json', 0, node)).text),
     );
   await Promise.all([n1.kill(), n2.kill()]);
-  await ring.run('torc put session hinted', 0, n3);
+  await ring.run('torc put session hinted --level sloppy', 0, n3);
   await n3.kill();
   await Promise.all([n1.restart(), n2.restart()]);
   const removal = await ring.run('torc remove n3 --fewer-copies --yes', 0, n1);

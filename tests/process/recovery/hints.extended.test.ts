@@ -11,7 +11,7 @@ test('without a majority, torc hints lists hints, and writes fail once a hint is
   timeout: 240_000,
 }, async () => {
   await using ring = await TorcRing.start({
-    flags: ['--partitions', '64', '--hint-age', '1s', '--tombstone-grace', '1s'],
+    flags: ['--partitions', '64', '--hint-age', '1s', '--tombstone-grace', '1s', '--without-majority', 'serve'],
   });
   const run = (line: string, code: number): Promise<string> =>
     ring.run(line, code, ring.node(3)).then(({ text, err }) => text + err);

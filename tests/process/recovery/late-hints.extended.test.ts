@@ -11,7 +11,7 @@ import { until } from '@torc/testkit/until';
 const CACHE_DB = 2;
 
 test('hints that arrive late undo no delete, flush or eviction', { timeout: 300_000 }, async () => {
-  await using ring = await TorcRing.start({ flags: ['--partitions', '64'] });
+  await using ring = await TorcRing.start({ flags: ['--partitions', '64', '--without-majority', 'serve'] });
   const [first, second, holder] = [ring.node(1), ring.node(2), ring.node(3)];
   const cli = async ({ port }: { port: number }, db: number, ...commands: string[]): Promise<string> => {
     const { text } = await ring.run(`printf '%s\\n' '${commands.join("' '")}' | redis-cli -p ${port} -n ${db}`, 0);

@@ -70,11 +70,11 @@ describe('a ring', () => {
     }
   });
 
-  it('without a majority, Store.update works, and atomic changes fail without writing', async () => {
+  it('without a majority, Store.update works at sloppy, and atomic changes fail without writing', async () => {
     const { store } = ring.node(1);
     await store.put('k', '1', { level: 'all' });
     await Promise.all([ring.node(2).kill(), ring.node(3).kill()]);
-    await store.update('hinted', () => 'v');
+    await store.update('hinted', () => 'v', { level: 'sloppy' });
     const options = { timeoutMs: 2500 };
     const calls = [
       store.json<number>().update('k', (n = 0) => n + 1, options),
