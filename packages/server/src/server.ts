@@ -395,7 +395,7 @@ async function openNode(
 ): Promise<{ node: TorcNode; member: RingMember | undefined }> {
   requireAchievableLevels(options, enrolled && replicationFactorOf(enrolled.topology));
   const entry = enrolled && joinRing(applyServeOptionsToMembership(enrolled, options, parts));
-  // A server always passes its eviction flags, because removing them restores the defaults.
+  // A server always passes its eviction flags, so that a flag that returns after a start without it is a change.
   const node = await composeNode(runtime.ports, runtime.listener, { maxmemory: {}, ...runtime.options }, entry);
   runtime.report(node.engine.recovery);
   const member = memberOf(node);

@@ -45,7 +45,7 @@ test('invalid options are rejected by name, before the directory is created', as
   const directory = join(root, 'never');
   const invalid = { memoryBytes: '1gb', memtableBytes: Number.NaN, timeoutMs: 0, salvage: 'no', buckets: 'one' };
   for (const [name, value] of Object.entries(invalid))
-    await fails(open(directory, { [name]: value }), 'invalid', new RegExp(`the option ${name} must`));
+    await fails(open(directory, { [name]: value }), 'invalid', new RegExp(`the option ${name} (of open )?must`));
   const buckets = [{ name: 'sets', db: 1, conflict: 'sibling' }];
   await fails(open(directory, { buckets } as OpenOptions), 'invalid', /latest or siblings/);
   await fails(open(''), 'invalid', /the directory must be a path/);
@@ -55,13 +55,11 @@ test('invalid options are rejected by name, before the directory is created', as
   assert.ok(!existsSync(directory));
 });
 
-test('a path that looks like something else is a directory, with a warning', async (t) => {
+test('a path that looks like something else is refused', async (t) => {
   const previous = process.cwd();
   process.chdir(mkdtempSync(join(root, 'paths-')));
   t.after(() => process.chdir(previous));
-  const warn = t.mock.method(process, 'emitWarning', () => {});
   for (const path of ['tenant:42', '2027-01-02T10:30', './redis:6379']) await (await open(path)).close();
-  assert.equal(warn.mock.callCount(), 0);
 
   for (const [paths, remedy] of [
     [['redis://app:secret@localhost', 'localhost:1', '[::1]:1', ':7379'], /^(?!.*secret).*call connect\(\)/],
@@ -69,14 +67,10 @@ test('a path that looks like something else is a directory, with a warning', asy
     [[':memory:', 'memory://'], /omit the directory/],
     [['~/data'], /homedir/],
   ] as const) {
-    for (const path of paths) {
-      await (await open(path)).close();
-      assert.notDeepEqual(readdirSync(path), []);
-      assert.match(String(warn.mock.calls.at(-1)?.arguments[0]), remedy);
-    }
+    for (const path of paths) await fails(open(path), 'invalid', remedy);
   }
-  await (await cluster({ nodes: 1, directory: '~/ring' })).close();
-  assert.equal(warn.mock.callCount(), 4);
+  await fails(cluster({ nodes: 1, directory: '~/ring' }), 'invalid', /start it with \.\//);
+  assert.equal(readdirSync('.').length, 3);
 
   for (const [paths, remedy] of [
     [[new URL('redis://localhost')], /call connect\(\)/],
@@ -85,7 +79,11 @@ test('a path that looks like something else is a directory, with a warning', asy
   ] as const) {
     for (const directory of paths as readonly unknown[] as readonly string[]) {
       await fails(open(directory), 'invalid', remedy);
-      await fails(cluster({ nodes: 1, directory }), 'invalid', remedy);
+      await fails(
+        cluster({ nodes: 1, directory }),
+        'invalid',
+        /the option directory of cluster must be a string|must be a path/,
+      );
     }
   }
 });
@@ -96,14 +94,13 @@ test('connect takes a zone of null as no zone', async () => {
   await store.put('key', 'value');
 });
 
-test('each entry point warns of options that it ignores', async (t) => {
-  const warn = t.mock.method(process, 'emitWarning', () => {});
-  await using store = await open({ maxmemory: 1, buckets: [{ name: 'sets', db: 1, siblings: true }] } as object);
-  await store.listen({ password: 'secret' } as object);
-  await using ring = await cluster({ nodes: 1, dir: root } as ClusterOptions);
-  await (ring as Pick<typeof store, 'listen'>).listen({ port: 1 });
-  const warnings = warn.mock.calls.map((call) => String(call.arguments[0])).join('\n');
-  assert.match(warnings, /use maxmemoryBytes\n.*"siblings".*\n.*"password".*\n.*"dir".*directory.*\n.*"port"/);
+test('each entry point refuses an unknown option', async () => {
+  await fails(open({ buckets: [{ name: 'sets', db: 1, siblings: true }] } as object), 'invalid', /"siblings"/);
+  await using store = await open();
+  await fails(store.listen({ password: 'secret' } as object), 'invalid', /"password"/);
+  await fails(cluster({ nodes: 1, dir: root } as ClusterOptions), 'invalid', /"dir".*directory/);
+  await using ring = await cluster({ nodes: 1 });
+  await fails((ring as Pick<typeof store, 'listen'>).listen({ port: 1 }), 'invalid', /takes no arguments/);
 });
 
 test('null selects the default timeout and conflict rule, as it did in release 0.3', async () => {

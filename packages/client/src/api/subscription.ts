@@ -3,6 +3,7 @@ import { bufferOf, type NodeBuffer } from './bytes.ts';
 import { cancellable } from './cancellable.ts';
 import type { MessageSink } from './driver.ts';
 import { TorcError } from './errors.ts';
+import { checkArguments } from './options.ts';
 
 /** Limit on the unread messages of one subscription. Published in `docs/reference/limits.md`. */
 const MAX_UNREAD_BYTES = 32 * 1024 * 1024;
@@ -70,6 +71,7 @@ export class Subscription implements AsyncIterable<Message> {
 
   /** Unsubscribes, discards the unread messages, and ends the loop that reads them. */
   close(): void {
+    checkArguments('close', arguments, 0);
     this.#finish('closed');
     this.#end = 'closed';
     this.#unread = [];
