@@ -248,7 +248,8 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
       listed.flatMap(({ keys }) => keys.map(({ key }) => key)),
       ['ann:n'],
     );
-    for (const path of ['value', 'replicas']) assert.equal((await post(path, { key: 'secret' }, 'ann:pw')).status, 403);
+    assert.equal((await post('value', { key: 'secret' }, 'ann:pw')).status, 403);
+    assert.equal((await post('replicas', { key: 'secret', cursor: undefined }, 'ann:pw')).status, 403);
     assert.equal((await post('value', { key: 'ann:n' }, 'ann:wrong')).status, 401);
 
     await client.command('ACL', 'SETUSER', 'ann', '-@admin');
