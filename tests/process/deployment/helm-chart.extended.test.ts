@@ -293,7 +293,7 @@ describe('the Helm chart', { skip: helmMissing }, () => {
       const values = { mayShard, autoscaling: { enabled: true } };
       const resources = await render(values);
       const policy = find(resources, 'ConfigMap', 'torc-autoscale').data?.['policy.toml'] ?? '';
-      assert.match(policy, new RegExp(`^may-shard = "${list}"$`, 'm'));
+      assert.equal(/^may-shard = "(.*)"$/m.exec(policy)?.[1] ?? 'none', list);
       assert.equal(/TORC_MAY_SHARD","value":"(.*?)"/.exec(JSON.stringify(resources))?.[1] ?? 'none', list);
       const notes = await helmOffline(['install', 'torc', CHART, '--dry-run=client'], { ...IMAGE, ...values });
       assert.equal(notes.includes('torc db shard 0'), list === 'none');

@@ -12,6 +12,7 @@ import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { fetchTorcProcessStatus, planRing, TorcRing, waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
+import { unshardedOf } from '../sharding/databases.ts';
 
 const LIMIT = { timeout: 300_000 };
 
@@ -82,7 +83,7 @@ test('a standalone node grows in its zone, and with its own --replicas unless to
 });
 
 test(
-  'after a crash during torc add, a node restarts either standalone or as a ring with the requested options',
+  'after a crash during torc add, a node restarts either standalone or as a ring with the requested replicas',
   LIMIT,
   async () => {
     await using ring = new TorcRing();
@@ -101,7 +102,8 @@ test(
     await crashBefore(MEMBERS_FILE, '--replicas 4');
     assert.equal(await replicaCountsOf(first), undefined);
     await crashBefore(IDENTITY_FILE, '--replicas 5 --unsharded none');
-    assert.deepEqual(await replicaCountsOf(first), [5]);
+    assert.deepEqual(await replicaCountsOf(first), [5, 5]);
+    assert.equal(await unshardedOf(ring), '0-15', 'the failed addition has sharded nothing');
     assert.match((await ring.run('torc get k')).text, /kept/);
     await ring.run(`${add} --no-wait`);
   },

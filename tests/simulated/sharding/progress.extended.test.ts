@@ -163,10 +163,10 @@ test('an addition is not done before database 0 is sharded, and says what it wai
   await ring.pipeline('n1')(...Array.from({ length: 20 }, (_, n) => `SET key${n} v`));
   const membership = membershipAt(ring, 'n1');
   const node = { id: 'n4', host: 'n4', address: 'n4', rack: 'r', dc: 'a', weight: 100 };
-  await ring.world.settle(membership.apply({ kind: 'add', node }));
+  await ring.world.settle(membership.apply({ kind: 'add', node }, { shards: [0] }));
   await ring.world.pass(15_000);
   const [addition] = membership.list();
-  assert.deepEqual([addition?.state, addition?.replicasLeft], ['running', 0]);
+  assert.deepEqual([addition?.state, addition?.replicasLeft], ['running', addition?.replicas]);
   assert.match(addition?.waitsFor ?? '', /database 0 to be sharded/);
   drainMs = 0;
   await ring.world.until(() => membership.list()[0]?.state === 'done');

@@ -24,7 +24,9 @@ rejects, so booleans become "yes" and "no", which switches accept too.
 {{- define "torc.policyFile" -}}
 min-nodes = {{ .Values.autoscaling.minNodes }}
 max-nodes = {{ .Values.autoscaling.maxNodes }}
-may-shard = "{{ join "," .Values.mayShard | default "none" }}"
+{{- with .Values.mayShard }}
+may-shard = "{{ join "," . }}"
+{{- end }}
 {{- include "torc.toml" .Values.autoscaling.policy }}
 
 [provider]
