@@ -22,8 +22,13 @@ function keysOf(prefix: string, count: number): string[] {
 /** Increments new keys in one transaction. */
 async function increment(ring: SimRing, prefix: string, count: number): Promise<void> {
   const keys = keysOf(prefix, count);
-  const replies = await ring.pipeline('n1')(...incrementAll(...keys), `EXISTS ${keys.join(' ')}`);
-  assert.deepEqual(replies.slice(-2), [keys.map(() => 1), count]);
+  const pipeline = ring.pipeline('n1');
+  assert.deepEqual(
+    (await pipeline(...incrementAll(...keys))).at(-1),
+    keys.map(() => 1),
+  );
+  // At this level EXISTS is split, so it adds no steps.
+  assert.equal((await pipeline('TORC.LEVEL READ sloppy', `EXISTS ${keys.join(' ')}`)).at(-1), count);
 }
 
 /** Calls `before` once for each request with steps. The request waits for the returned promise. */

@@ -10,14 +10,14 @@ const [writer, reader] = process.argv.slice(2, 4).map((port) => {
   return keyv;
 });
 
-const entries = Array.from({ length: 100 }, (_, n) => ({
+const entries = Array.from({ length: 3000 }, (_, n) => ({
   key: `k${n}`,
   value: { n },
   ttl: n % 2 ? 600_000 : undefined,
 }));
 const keys = entries.map(({ key }) => key);
 
-assert.deepEqual(await writer.setMany(entries), Array(100).fill(true));
+assert.deepEqual(await writer.setMany(entries), Array(keys.length).fill(true));
 assert.deepEqual(
   await reader.getMany(keys),
   entries.map(({ value }) => value),
@@ -28,7 +28,7 @@ assert.deepEqual(
   keys.map((_, n) => n < 50),
 );
 await writer.clear();
-assert.deepEqual(await reader.hasMany(keys), Array(100).fill(false));
+assert.deepEqual(await reader.hasMany(keys), Array(keys.length).fill(false));
 assert.deepEqual(errors, []);
 await Promise.all([writer.disconnect(), reader.disconnect()]);
 console.log('done');

@@ -19,11 +19,11 @@ assert cache.touch("page", 600) and cache.touch("page", None) and not cache.touc
 assert cache.delete("lock") and not cache.has_key("lock")
 
 # One MULTI with an MSET, and an EXPIRE for each key.
-rows = {f"row:{n}": [n] for n in range(100)}
+rows = {f"row:{n}": [n] for n in range(3000)}
 assert cache.set_many(rows) == []
 assert cache.get_many(rows) == rows
 # PERSIST succeeds only on a key that has an expiry.
-assert all(cache.touch(key, None) for key in rows)
+assert all(cache.touch(key, None) for key in list(rows)[::30])
 cache.delete_many(list(rows)[1:])
 assert cache.get_many(rows) == {"row:0": [0]}
 

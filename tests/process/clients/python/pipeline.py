@@ -7,7 +7,7 @@ import redis
 
 for protocol in (2, 3):
     clients = [redis.Redis("127.0.0.1", int(port), protocol=protocol, decode_responses=True) for port in sys.argv[1:]]
-    keys = [f"pipe{protocol}:{n}" for n in range(100)]
+    keys = [f"pipe{protocol}:{n}" for n in range(3000)]
 
     # Plain commands over many slots.
     pipe = clients[0].pipeline()
@@ -15,7 +15,7 @@ for protocol in (2, 3):
         pipe.set(key, key, ex=600).get(key)
     assert pipe.execute() == [reply for key in keys for reply in (True, key)]
     assert clients[1].mget(keys) == keys
-    assert clients[2].pipeline().delete(*keys[1:]).exists(*keys).execute() == [99, 1]
+    assert clients[2].pipeline().delete(*keys[1:]).exists(*keys).execute() == [2999, 1]
 
     def count_request(client):
         return client.pipeline().incr(f"rate{protocol}").expire(f"rate{protocol}", 600).execute()
