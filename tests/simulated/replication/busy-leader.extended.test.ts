@@ -263,12 +263,18 @@ test('a leader warns its followers of a pause before a large uninterruptible tra
   assert.ok(noted.mock.callCount() > 0);
 });
 
-test('a cross-slot LCS is answered while a long script is running on the node that received it', async () => {
+test('a split LCS is answered while a long script is running on the node that received it', async () => {
   const { cluster, followers, ask } = await startRing();
   const [coordinator] = followers;
   const other = Array.from({ length: 20 }, (_, n) => `other${n}`).find((key) => cluster.leader(key) !== coordinator);
   assert(other !== undefined);
   await ask(coordinator, [['MSET', 'k', 'abcd', other, 'xbcx']]);
   cluster.node(coordinator).node.keyLocks.open({ scope: { covers: () => true } });
-  assert.equal(await ask(coordinator, [['LCS', 'k', other, 'LEN']]), 2);
+  assert.equal(
+    await ask(coordinator, [
+      ['TORC.LEVEL', 'READ', 'sloppy'],
+      ['LCS', 'k', other, 'LEN'],
+    ]),
+    2,
+  );
 });
