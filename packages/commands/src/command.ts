@@ -112,7 +112,9 @@ export interface CommandInfo {
   readonly writes: boolean;
   /** The number of arguments, including the name. A negative number is a minimum, as in Redis. */
   readonly arity: number;
-  /** The maximum for Torc's own commands. Those of Redis have `Infinity`, and reject surplus arguments as Redis does. */
+  /**
+   * The maximum for Torc's own commands. Those of Redis have `Infinity`, and reject surplus arguments as Redis does.
+   */
   readonly maxArity: number;
   /** Redis's command flags other than `write`, in Redis's order. */
   readonly flags: readonly CommandFlag[];

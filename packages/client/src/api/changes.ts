@@ -47,7 +47,7 @@ export function changesOf<Change>(
   async function* pages(
     followed: FollowedKeys<Change>,
     options: CallOptions,
-  ): AsyncGenerator<ChangePage<Change>, void> {
+  ): AsyncGenerator<ChangePage<Change>, void, undefined> {
     if (followed.calls.isClosed) throw closedError();
     try {
       yield* followFeed({ ...sourceOf(followed, options), onRetry }, cursor ?? undefined);

@@ -73,33 +73,31 @@ it('an unknown or mistyped option fails with the right name, and nothing is writ
   await connectWith({});
 });
 
+const INTERNAL = /^(CollectionView\.(read|write|pages)|\w+\.(constructor|hasMet|backendFor))$/;
+
+function publicMethodsOf(object: object): string[] {
+  const type = Object.getPrototypeOf(object) as object;
+  if (type === Object.prototype) return [];
+  const own = Object.entries(Object.getOwnPropertyDescriptors(type))
+    .filter(([name, { value }]) => typeof value === 'function' && !INTERNAL.test(`${type.constructor.name}.${name}`))
+    .map(([name]) => name);
+  return [...own, ...publicMethodsOf(type)];
+}
+
 it('every method refuses a surplus argument', async () => {
   await using store = await open();
   await using ring = await cluster({ nodes: 1 });
   const collections = [store.hash('h'), store.list('l'), store.set('s'), store.sortedSet('z'), store.stream('x')];
-  const internal = new Set(['constructor', 'read', 'write', 'pages', 'hasMet', 'backendFor']);
   let count = 0;
   const tryAll = async (object: object): Promise<void> => {
-    for (
-      let type = Object.getPrototypeOf(object) as object;
-      type !== Object.prototype;
-      type = Object.getPrototypeOf(type) as object
-    ) {
-      for (const [name, { value }] of Object.entries(Object.getOwnPropertyDescriptors(type))) {
-        if (
-          typeof value !== 'function' ||
-          (internal.has(name) && (name !== 'read' || type.constructor.name === 'CollectionView'))
-        )
-          continue;
-        const call = async (): Promise<unknown> => {
-          const result = (await Reflect.apply(value, object, [{}, {}, {}, {}, {}])) as
-            | Partial<AsyncGenerator>
-            | undefined;
-          return result?.next?.();
-        };
-        await assert.rejects(call, { code: 'invalid', message: /has received 5|use put to write/ }, name);
-        count += 1;
-      }
+    for (const name of publicMethodsOf(object)) {
+      const methods = object as Record<string, (...args: object[]) => Partial<AsyncGenerator> | undefined>;
+      const call = async (): Promise<unknown> => {
+        const result = methods[name]?.({}, {}, {}, {}, {});
+        return result?.next?.() ?? result;
+      };
+      await assert.rejects(call, { code: 'invalid', message: /has received 5|use put to write/ }, name);
+      count += 1;
     }
   };
   for (const object of [store, store.session(), store.json(), ...collections, ring, ring.node(1)]) await tryAll(object);

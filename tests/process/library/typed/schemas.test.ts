@@ -40,6 +40,7 @@ it('a value whose reads would disagree is refused with the cure, in every kind o
     z.object({ at: z.date().default(() => new Date(new Date().toDateString())) }),
     z.object({ at: id.transform((text) => `user-${text}`) }),
     z.strictObject({ at: z.date().default(() => new Date()) }),
+    z.preprocess((all: object) => ({ ...all }), z.object({ at: z.date().default(() => new Date()) })),
   ];
   for (const schema of schemas) {
     const expected = { name: 'InvalidValue', message: / at (f\.)?at: .*z\.coerce\.date/ };
@@ -145,7 +146,7 @@ it('a result that the schema accepts unchanged is stored in place of the input',
     [z.object({ n: z.coerce.number(), on: z.boolean().default(true) }), { n: '7' }, { n: 7, on: true }],
     [z.object({ at: z.coerce.date() }), { at: 0 }, { at: '1970-01-01T00:00:00.000Z' }],
     [z.object({ id: z.coerce.bigint() }), { id: '12345678901234567891' }, { id: '12345678901234567891' }],
-    [z.array(z.number()).transform(async (all) => all.toSorted()), [2, 1], [1, 2]],
+    [z.array(z.number()).transform(async (all) => all.toSorted((a, b) => a - b)), [2, 1], [1, 2]],
     [hashOnce, 'hunter2', `$${sha('hunter2')}`],
     [user.transform((one) => new User(one)), { name: 'ann' }, { name: 'ann' }],
     [user.transform((one) => ({ ...one, greet: () => 'hello' })), { name: ' ann' }, { name: 'ann' }],

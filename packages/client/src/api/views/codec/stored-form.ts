@@ -78,6 +78,9 @@ export function* storedFormOf(run: SchemaRun, place: Place): SchemaRuns<StoredFo
     whole,
     omitted.map((path) => ({ path, to: undefined })),
   );
+  // A strict object rejects them even as `undefined`. Any other schema has rejected a value, which it read from a copy.
+  if (wrong === undefined && omitted[0] && (yield validate(run.schema, copyTree(value))).issues === undefined)
+    refuse(omitted[0]);
   const text = JSON.stringify(value);
   const varying = new Set(omitted.map(String));
   const [fault] =
