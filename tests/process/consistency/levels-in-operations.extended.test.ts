@@ -1,9 +1,6 @@
 /** Default levels when an operator exports data, adds a node or checks a configuration. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
-import { connect } from 'node:net';
 import { test } from 'node:test';
-import { awaitOutput } from '@torc/testkit/processes/await-output';
 import { freePortRange } from '@torc/testkit/processes/free-ports';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import type { ShellResult } from '@torc/testkit/processes/running-torc';
@@ -12,26 +9,11 @@ import { FEW_PARTITIONS, fetchTorcProcessStatus, TorcRing, waitUntilJoined } fro
 
 const options = { skip: skipUnlessTorc, timeout: 120_000 };
 
-test("an export reads at each database's level, but at least at quorum", options, async (t) => {
+test('an export needs the leaders, whatever the default level', options, async () => {
   await using ring = await TorcRing.start({ flags: [...FEW_PARTITIONS, '--read-level', 'one'] });
-  await ring.run('torc db levels 1 --read strict');
-  let commands = '';
-  for (const { port } of ring.nodes) {
-    const monitor = connect(port, '127.0.0.1').on('data', (bytes) => (commands += String(bytes)));
-    t.after(() => monitor.destroy());
-    monitor.write('MONITOR\r\n');
-    await once(monitor, 'data');
-  }
-  await ring.run('torc export keys.jsonl --databases 0-1');
-  await awaitOutput(
-    /\[1 .*SCAN"/,
-    () => commands,
-    () => false,
-  );
-  const levels = [...commands.matchAll(/\[(\d) .*"TORC.LEVEL" "READ" "(\w+)"/g)].map(
-    ([, db, level]) => `${db} ${level}`,
-  );
-  assert.deepEqual(new Set(levels), new Set(['0 quorum', '1 strict']));
+  await ring.run('torc put key value');
+  await Promise.all([ring.node(2).kill(), ring.node(3).kill()]);
+  assert.match((await ring.run('torc export keys.jsonl --databases 0', 1)).err, /^torc: cannot write keys.jsonl: /m);
 });
 
 test('a node with a level above N does not become a member, but joins with a lower level', options, async () => {

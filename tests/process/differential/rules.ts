@@ -173,6 +173,7 @@ export const TORC_ONLY_COMMANDS: ReadonlyMap<string, string> = new Map([
   ['torc.replicas', 'specific to Torc'],
   ['torc.dc', 'specific to Torc'],
   ['torc.backup', 'specific to Torc'],
+  ['torc.export', 'specific to Torc'],
   ['torc.budgets', 'specific to Torc'],
   ['torc.db', 'specific to Torc'],
   ['torc.quiesce', 'specific to Torc'],

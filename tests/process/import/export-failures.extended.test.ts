@@ -67,7 +67,7 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
   test('an export continues when a node is killed, and leaves no file when it is interrupted', async () => {
     await sendCommandOrFail(torc, 'SELECT', 4);
     const keys = Array.from({ length: 30_000 }, (_, at) => `key ${at}`);
-    await sendCommandOrFail(torc, 'MSET', ...keys.flatMap((key) => [key, key.repeat(20)]));
+    await Promise.all(keys.map((key) => sendCommandOrFail(torc, 'SET', key, key.repeat(20))));
     /** Waits until the export in the background has written its first bytes. */
     const started = 'until [ -s out/*.partial ]; do sleep 0.01; done';
     await place.sh(`mkdir out; torc export out/a.rdb --databases 4 & ${started}; kill $!; wait`, port);

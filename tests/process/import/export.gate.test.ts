@@ -15,6 +15,7 @@ import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
+import { assertExportsRenamedKeys } from './renamed-keys.ts';
 
 const LIBRARY = "#!lua name=sample\nredis.register_function('one', function() return 1 end)";
 
@@ -85,6 +86,10 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
     await using redis = await load('libraries.rdb');
     using client = await RawRespClient.connect(redis.port);
     assert.equal(await sendCommandOrFail(client, 'FCALL', 'f3', 0), 7);
+  });
+
+  test('keys that are being renamed across slots are each exported once', async () => {
+    await assertExportsRenamedKeys(port, ['RENAME']);
   });
 
   test('torc scan counts the keys of the whole ring, even if the nodes run with --key-scope node', async () => {

@@ -9,15 +9,19 @@ export async function withJointSnapshot<T>(
 ): Promise<T> {
   const joint = await retryOnTransientBackupError(() => link.takeJointSnapshot());
   const onePerNode = [...new Map(joint.shares.map((share) => [share.snapshot, share])).values()];
-  const timers = onePerNode.map((share) => link.keepAlive(wordsFor('KEEP', share), share));
+  const timers = onePerNode.map((share) => link.keepAlive(wordsFor(link, 'KEEP', share), share));
   try {
     return await work(joint);
   } finally {
     for (const timer of timers) clearInterval(timer);
-    await Promise.all(onePerNode.map((share) => link.releaseSnapshot(share, wordsFor('CLOSE', share))));
+    await Promise.all(onePerNode.map((share) => link.releaseSnapshot(share, wordsFor(link, 'CLOSE', share))));
   }
 }
 
-function wordsFor(subcommand: string, { databases, first, snapshot = '' }: BackupPlanPartition): Words {
-  return ['TORC.BACKUP', subcommand, String(databases[0]), String(first), snapshot];
+function wordsFor(
+  { command }: NodeConnections,
+  subcommand: string,
+  { databases, first, snapshot = '' }: BackupPlanPartition,
+): Words {
+  return [command, subcommand, String(databases[0]), String(first), snapshot];
 }

@@ -1,10 +1,16 @@
-/** The connections of a backup or a restore: to the node that the user named, and directly to leaders if possible. */
+/** The connections of a backup, restore or export: to the node that the user named, and directly to leaders if possible. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/connection/pipeline';
 import { formatHostPort } from '@torc/client/connection/redis-url';
 import { connectionSetupOf } from '@torc/client/connection/setup';
 import { createDialer } from '@torc/client/socket';
-import type { BackupPlan, BackupPlanPartition, JointSnapshotPlan } from '@torc/server/admin/backup-plan';
+import type {
+  BackupPlan,
+  BackupPlanPartition,
+  ClientAddress,
+  ExportPlan,
+  JointSnapshotPlan,
+} from '@torc/server/admin/backup-plan';
 import { LEGACY_BACKUP_INTERRUPTED_ERROR, NEEDS_JOINT_SNAPSHOT_ERROR } from '@torc/server/backup/open-snapshots';
 import { AskError } from '@torc/server/net/ask-server';
 import { lookupHost } from '@torc/server/net/host-resolver';
@@ -32,11 +38,20 @@ const PERMANENT = /^(ERR|NOPERM|NOAUTH|DENIED|DISKFULL|SIBLINGS|REFUSED invalid:
 
 export type Words = readonly (string | Uint8Array)[];
 
+export interface NodeConnectionsOptions {
+  /** The CLI command that uses the connections. Default: `backup`. */
+  readonly program?: 'backup' | 'export';
+  readonly keepAliveIntervalMs?: number;
+}
+
 export class NodeConnections {
+  /** The server's command that takes the program's snapshots. */
+  readonly command: string;
   readonly endpoint: NodeEndpoint;
   /** The bytes of the requests and replies that went through `read`, without their framing. */
   transferredBytes = 0;
-  readonly #address: string;
+  readonly #program: string;
+  #address: string;
   readonly #machine = { ...NODEJS_CLIENT_PLATFORM, dial: createDialer(lookupHost, new Uint8Array(READ_BYTES)) };
   readonly #pipelines = new Map<string, Pipeline>();
   /** The other members that cannot be used directly. */
@@ -44,23 +59,36 @@ export class NodeConnections {
   readonly #keepAliveIntervalMs: number;
   #isCancelled = false;
 
-  constructor({ host, port, credentials }: NodeEndpoint, keepAliveIntervalMs: number = KEEP_ALIVE_INTERVAL_MS) {
+  constructor(
+    { host, port, credentials }: NodeEndpoint,
+    { program = 'backup', keepAliveIntervalMs = KEEP_ALIVE_INTERVAL_MS }: NodeConnectionsOptions = {},
+  ) {
+    this.command = `TORC.${program.toUpperCase()}`;
+    this.#program = program;
     this.#keepAliveIntervalMs = keepAliveIntervalMs;
     this.endpoint = { host, port, credentials };
     this.#address = formatHostPort(host, port);
   }
 
   /** Like `plan`, for the first request. It rejects with an `AskError` that explains a wrong address or password. */
-  async firstPlan(): Promise<BackupPlan> {
+  async firstPlan<Plan extends ExportPlan = BackupPlan>(): Promise<Plan> {
     const reply = await sendCommandToNode(this.endpoint, this.#planWords(), REPLY_TIMEOUT_MS);
-    if (!(reply instanceof ErrorReply)) return planIn(reply);
+    if (!(reply instanceof ErrorReply)) return jsonIn(reply) as Plan;
     const isOld = reply.text.startsWith('ERR unknown command');
-    const problem = isOld ? 'is not a Torc node, or runs a release without torc backup' : `refused: ${reply.text}`;
+    const problem = isOld
+      ? `is not a Torc node, or runs an older release: use its own torc ${this.#program}`
+      : `refused: ${reply.text}`;
     throw new AskError(`${this.#address} ${problem}`);
   }
 
-  async plan(): Promise<BackupPlan> {
-    return planIn(await this.ask(this.#planWords()));
+  async plan<Plan extends ExportPlan = BackupPlan>(): Promise<Plan> {
+    return jsonIn(await this.ask(this.#planWords())) as Plan;
+  }
+
+  /** Sends further requests to the next one of these members and the node that the user named, in a cycle. */
+  turnToNextOf(others: readonly ClientAddress[]): void {
+    const addresses = [this.endpoint, ...others].map(({ host, port }) => formatHostPort(host, port));
+    this.#address = addresses[(addresses.indexOf(this.#address) + 1) % addresses.length] as string;
   }
 
   /** Tries direct connections again, because only they reach a node that holds a share but no longer leads it. */
@@ -183,7 +211,7 @@ export class NodeConnections {
   }
 
   #planWords(subcommand: 'PLAN' | 'SNAPSHOT' = 'PLAN'): Words {
-    return ['TORC.BACKUP', subcommand, ...(this.endpoint.credentials.tls === undefined ? [] : ['TLS'])];
+    return [this.command, subcommand, ...(this.endpoint.credentials.tls === undefined ? [] : ['TLS'])];
   }
 
   async #askAt(address: string, words: Words): Promise<Reply> {
@@ -232,10 +260,6 @@ export function retryOnTransientBackupError<T>(
 function payloadBytes(value: unknown): number {
   if (value instanceof Uint8Array) return value.length;
   return Array.isArray(value) ? sumBy(value, payloadBytes) : 0;
-}
-
-function planIn(reply: Reply): BackupPlan {
-  return jsonIn(reply) as BackupPlan;
 }
 
 export function jsonIn(reply: Reply): unknown {

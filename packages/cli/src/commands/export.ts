@@ -1,18 +1,18 @@
 /** `torc export`: writes the keys of a node or ring to an RDB file, or as JSON Lines. */
 import process from 'node:process';
-import { type Level, parseLevel, strongestLevel } from '@torc/base/consistency-level';
 import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { AskError } from '@torc/server/net/ask-server';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { type JsonTextOrHexBytes, toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
 import { sendCommandToNode } from '../ask-node.ts';
+import { BackupError } from '../backup/backup-error.ts';
 import { ExportFile } from '../export/export-file.ts';
 import { type ExportFormat, jsonLinesFormat, rdbFormat } from '../export/export-format.ts';
 import { ExportSource } from '../export/export-source.ts';
 import { Exporter, type DataOmittedFromExport, type OmittedDataKind } from '../export/exporter.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
-import { connectToStore, EXIT_FAILED, runAndPrintExpectedErrors } from '../keys/with-store.ts';
+import { EXIT_FAILED, runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { countWithNounText, sizeText } from '../table.ts';
 import { addExamples } from '../command-help.ts';
@@ -38,7 +38,6 @@ interface Report {
 }
 
 const MAX_REPORTED_LOSSES = 1000;
-const REQUEST_TIMEOUT_MS = 30_000;
 
 export function exportCommand(): Command {
   const command = new Command('export')
@@ -62,8 +61,8 @@ export function exportCommand(): Command {
       ['torc export keys.jsonl --databases 0', ''],
     ],
     notes: [
-      'Each key is read as it was at one moment, but different keys at different moments. Stop the writers if keys must agree with each other.',
-      'Data that is left out is named on standard error: siblings, field expiries in an RDB file, and large keys that keep changing.',
+      'The keys come from the snapshots of a backup, so the file has each command, transaction and script whole or not at all. Writers need not stop.',
+      'Data that is left out is named on standard error: siblings, field expiries in an RDB file, and damaged keys.',
     ],
   });
   return command.action((path: string, flags: ExportFlags) => runAndPrintExpectedErrors(() => run(path, flags)));
@@ -73,12 +72,13 @@ async function run(path: string, flags: ExportFlags): Promise<number> {
   const format = FORMATS[flags.format ?? formatOf(path)]();
   const file = await ExportFile.create(path, flags.overwrite);
   try {
-    const report = await write(file, format, flags);
+    const source = await ExportSource.connect(flags);
+    const report = await write(source, file, format, flags).finally(() => source.close());
     if (flags.json) printJson({ file: path, ...report });
     else process.stdout.write(summaryText(path, report));
     return report.losses.length === 0 ? 0 : EXIT_FAILED;
   } catch (error) {
-    if (!(error instanceof Error && 'syscall' in error)) throw error;
+    if (!(error instanceof BackupError || (error instanceof Error && 'syscall' in error))) throw error;
     process.stderr.write(`torc: cannot write ${path}: ${error.message}\n`);
     return EXIT_FAILED;
   } finally {
@@ -92,15 +92,25 @@ function formatOf(path: string): keyof typeof FORMATS {
   throw new InvalidArgumentError(`${path} ends neither in .rdb nor in .jsonl: add --format rdb or --format jsonl`);
 }
 
-async function write(file: ExportFile, format: ExportFormat, flags: ExportFlags): Promise<Report> {
+async function write(
+  source: ExportSource,
+  file: ExportFile,
+  format: ExportFormat,
+  flags: ExportFlags,
+): Promise<Report> {
   const dbs = parseDatabaseList(flags.databases);
   const expectedKeys = await estimateKeys(flags, dbs);
-  const report: Report = { keys: 0, libraries: 0, bytes: 0, lossCounts: {}, losses: [], warnings: [] };
+  let report: Report = { keys: 0, libraries: 0, bytes: 0, lossCounts: {}, losses: [], warnings: [] };
+  let reportOfLibraries = report;
   const exporter = new Exporter(file, format, {
     onLoss: (loss) => progress.note(addLoss(report, loss)),
     onWarning({ db, name }, detail) {
       if (report.warnings.length < MAX_REPORTED_LOSSES) report.warnings.push({ db, key: toJsonBytes(name), detail });
       progress.note(`warning: key ${quoteBytes(name)} in database ${db}: ${detail}`);
+    },
+    onRestart(reason) {
+      report = structuredClone(reportOfLibraries);
+      progress.note(`${reason}: starting the export again`);
     },
   });
   const progress = showProgress('exporting', () => {
@@ -110,39 +120,15 @@ async function write(file: ExportFile, format: ExportFormat, flags: ExportFlags)
   });
   try {
     await file.append(format.start());
-    await withSource(flags, dbs[0] ?? 0, (source) => exporter.copyLibraries(source));
-    for (const db of dbs) await withSource(flags, db, (source) => exporter.copyKeys(source));
+    await exporter.copyLibraries(source);
+    reportOfLibraries = structuredClone(report);
+    await exporter.copyKeys(source, dbs);
     await file.append(format.end());
     await file.commit();
   } finally {
     progress.end();
   }
   return { ...report, keys: exporter.keyCount, libraries: exporter.libraryCount, bytes: file.sizeBytes };
-}
-
-async function withSource(
-  flags: NodeConnectionFlags,
-  db: number,
-  work: (source: ExportSource) => Promise<void>,
-): Promise<void> {
-  const store = await connectToStore({ ...flags, db }, { timeoutMs: REQUEST_TIMEOUT_MS });
-  try {
-    await work(new ExportSource(store, db, await exportLevelOf(flags, db)));
-  } finally {
-    await store.close();
-  }
-}
-
-/** Returns the database's read level, but at least `quorum`: a weaker level could miss acknowledged writes. */
-async function exportLevelOf(flags: NodeConnectionFlags, db: number): Promise<Level> {
-  try {
-    const reply = await sendCommandToNode({ ...flags, db }, ['TORC.LEVEL']);
-    const level: unknown = Array.isArray(reply) ? reply[1] : undefined;
-    if (level instanceof Uint8Array) return strongestLevel([parseLevel(Buffer.from(level).toString()), 'quorum']);
-  } catch (error) {
-    if (!(error instanceof AskError && error.message.includes('NOPERM'))) throw error;
-  }
-  return 'quorum';
 }
 
 /** Returns 0 if the node gives no estimate, for example because the user may not ask for it. */
@@ -172,7 +158,6 @@ const LOSS_TEXTS: Readonly<Record<OmittedDataKind, (keys: string, count: number)
   siblings: (keys) => `the older siblings of ${keys}`,
   libraries: () => 'the function libraries',
   'refused-library': (_, count) => `${count} function ${count === 1 ? 'library' : 'libraries'} that Redis would refuse`,
-  changing: (keys) => `${keys} that kept changing`,
   unreadable: (keys) => `${keys} that could not be read`,
 };
 

@@ -1,75 +1,137 @@
-/** Reads one database for an export. All its commands only read, so it repeats them while a ring fails over. */
-import type { Level } from '@torc/base/consistency-level';
-import { TorcError, type TorcErrorCode } from '@torc/client/api/errors';
-import type { ScriptValue } from '@torc/client/api/script-value';
-import type { Store } from '@torc/client/api/store';
+/**
+ * Reads the keys of a node or ring for an export, from the snapshots of a backup (`docs/internals/backups.md`).
+ *
+ * 1. All keys of a pass come from snapshots that cover each database exactly once. In a ring that runs commands across
+ *    slots, they are one joint snapshot.
+ * 2. If a snapshot is lost, or the partitions change, the pass is abandoned, and another starts from the beginning.
+ */
+import type { BackupPlanPartition, ExportPlan } from '@torc/server/admin/backup-plan';
+import { backupPartitionName } from '@torc/server/backup/backup-partition';
+import { HASH_RING_POSITION_COUNT } from '@torc/server/backup/digest-list';
+import type { ExportBatchReply, ExportItem } from '@torc/wire/export-batch';
+import type { NodeEndpoint } from '../ask-node.ts';
+import { NeedsJointSnapshot, PartitionChangedError, TransientBackupError } from '../backup/backup-error.ts';
+import { coversKeyRangeExactly } from '../backup/coverage.ts';
+import { withJointSnapshot } from '../backup/joint-snapshot.ts';
+import { NodeConnections } from '../backup/node-connections.ts';
 import { retry, RETRY_POLICIES } from '../retry.ts';
 
-/** A reply of TORC.DUMP. */
-export interface DumpedValueChunk {
-  /** The cursor of the next part, or `undefined` after the last. */
-  readonly next: string | undefined;
-  readonly bytes: Uint8Array;
-  readonly expiresAtMs: number | undefined;
-  readonly siblingCount: number;
-  readonly expiringFieldCount: number;
+/** The number of passes that may fail after they have read keys. The manual states it. */
+const MAX_PASSES = 5;
+
+export interface KeyReadOptions {
+  readonly databases: readonly number[];
+  readonly keepsFieldExpiries: boolean;
 }
 
-const PAGE_KEYS = 1000;
-const TRANSIENT: ReadonlySet<TorcErrorCode> = new Set(['unavailable', 'timed-out', 'unknown', 'busy']);
+export interface ExportSink {
+  add(items: readonly ExportItem[]): Promise<void>;
+  /** Discards all items so far. */
+  restart(reason: string): Promise<void>;
+}
 
 export class ExportSource {
-  readonly db: number;
-  readonly #store: Store;
-  readonly #level: Level;
+  readonly #link: NodeConnections;
+  readonly #firstPlan: ExportPlan;
 
-  constructor(store: Store, db: number, level: Level = 'quorum') {
-    this.#level = level;
-    this.#store = store;
-    this.db = db;
+  private constructor(link: NodeConnections, firstPlan: ExportPlan) {
+    this.#link = link;
+    this.#firstPlan = firstPlan;
   }
 
-  async *keyPages(): AsyncGenerator<readonly Buffer[]> {
-    let cursor = '0';
-    do {
-      const [next, keys] = (await this.#ask(['TORC.SCAN', cursor, 'COUNT', PAGE_KEYS])) as [Buffer, Buffer[]];
-      yield keys;
-      cursor = next.toString();
-    } while (cursor !== '0');
-  }
-
-  /** Returns `undefined` if the key is missing, or has changed since its first part. */
-  async part(key: Uint8Array, options: readonly string[], cursor = '0'): Promise<DumpedValueChunk | undefined> {
-    const reply = await this.#ask(['TORC.DUMP', key, cursor, ...options]);
-    if (reply === null) return undefined;
-    const [next, bytes, expiry, siblingCount, expiringFieldCount] = reply as [Buffer, Buffer, number, number, number];
-    return {
-      next: next.toString() === '0' ? undefined : next.toString(),
-      bytes,
-      expiresAtMs: expiry === 0 ? undefined : expiry,
-      siblingCount,
-      expiringFieldCount,
-    };
+  /** Rejects with an `AskError` that explains a wrong address, password or permission. */
+  static async connect(endpoint: NodeEndpoint): Promise<ExportSource> {
+    const link = new NodeConnections(endpoint, { program: 'export' });
+    return new ExportSource(link, await link.firstPlan<ExportPlan>());
   }
 
   /** Returns the sources of all function libraries. They belong to no database. */
   async libraries(): Promise<Uint8Array[]> {
-    const libraries = (await this.#ask(['FUNCTION', 'LIST', 'WITHCODE'])) as Buffer[][];
+    const list = (): Promise<unknown> => this.#link.ask(['FUNCTION', 'LIST', 'WITHCODE']);
+    const libraries = (await retry(RETRY_POLICIES.exportNode, isTransient, list)) as Uint8Array[][];
     // Each is a list of names and values, which ends with `library_code`.
-    return libraries.map((fields) => fields.at(-1) as Buffer);
+    return libraries.map((fields) => fields.at(-1) as Uint8Array);
   }
 
-  async #ask(words: readonly (string | number | Uint8Array)[]): Promise<ScriptValue> {
+  /** Rejects with a `BackupError`, or with an error of the sink. */
+  async readKeys(options: KeyReadOptions, sink: ExportSink): Promise<void> {
+    let [failedPasses, hasItems] = [0, false];
+    const add = (items: readonly ExportItem[]): Promise<void> => {
+      hasItems ||= items.length > 0;
+      return sink.add(items);
+    };
+    const pass = async (isRetry: boolean): Promise<void> => {
+      try {
+        await this.#readAll(isRetry ? await this.#newPlan() : this.#firstPlan, options, add);
+      } catch (error) {
+        if (!isTransient(error) || !hasItems) throw error;
+        [failedPasses, hasItems] = [failedPasses + 1, false];
+        if (failedPasses < MAX_PASSES) await sink.restart(error.message);
+        throw error;
+      }
+    };
+    const mayRetry = (error: unknown): boolean => isTransient(error) && failedPasses < MAX_PASSES;
+    await retry(RETRY_POLICIES.exportNode, mayRetry, pass, () => failedPasses);
+  }
+
+  close(): void {
+    this.#link.close();
+  }
+
+  /** If the node does not answer, the next attempt asks another member. From here, that may belong to another ring. */
+  async #newPlan(): Promise<ExportPlan> {
     try {
-      const options = { level: this.#level };
-      return await retry(RETRY_POLICIES.exportNode, isTransient, () => this.#store.command(words, options));
+      const plan = await this.#link.plan<ExportPlan>();
+      if (plan.clusterId === this.#firstPlan.clusterId) return plan;
+      throw new TransientBackupError('the node that answered is not a member of the same ring');
     } catch (error) {
-      // The client takes every raw command for a write, and its advice on an unknown outcome would mislead.
-      throw isTransient(error) ? new TorcError('unavailable', error.message) : error;
+      this.#link.turnToNextOf(this.#firstPlan.others);
+      throw error;
+    }
+  }
+
+  async #readAll(plan: ExportPlan, options: KeyReadOptions, add: ExportSink['add']): Promise<void> {
+    const { databases } = options;
+    const readShares = async ({ shares }: Pick<ExportPlan, 'shares'>): Promise<void> => {
+      const pieces = shares.map((share) => ({ ...share, databases: wantedIn(share, options) }));
+      if (!coversKeyRangeExactly(pieces, { databases, first: 0, last: HASH_RING_POSITION_COUNT - 1 }))
+        throw new PartitionChangedError('the partitions do not cover the databases');
+      for (const db of databases.toSorted((a, b) => a - b)) {
+        for (const share of shares) if (wantedIn(share, options)[0] === db) await this.#readShare(share, options, add);
+      }
+    };
+    await (plan.needsJointSnapshot === true ? withJointSnapshot(this.#link, readShares) : readShares(plan));
+  }
+
+  async #readShare(share: BackupPlanPartition, options: KeyReadOptions, add: ExportSink['add']): Promise<void> {
+    const link = this.#link;
+    const databases = wantedIn(share, options);
+    const place = [String(databases[0]), String(share.first)];
+    const selection = [databases.join(','), ...(options.keepsFieldExpiries ? ['FIELDEXPIRIES'] : [])];
+    const opened =
+      share.snapshot === undefined
+        ? link.ask([link.command, 'OPEN', ...place, ...selection])
+        : link.read(share, [link.command, 'SHARE', ...place, share.snapshot, ...selection]);
+    const [snapshot, name] = (await opened) as [Uint8Array, Uint8Array];
+    try {
+      if (Buffer.from(name).toString() !== backupPartitionName(share))
+        throw new PartitionChangedError("the ring's partitions have changed");
+      for (let number = 0, hasMore = true; hasMore; number += 1) {
+        const words = [link.command, 'READ', ...place, snapshot, String(number)];
+        const [isLast, items] = (await link.read(share, words)) as ExportBatchReply;
+        await link.keepAliveDuring(add(items), words, share);
+        hasMore = isLast === 0;
+      }
+    } finally {
+      await link.releaseSnapshot(share, [link.command, 'CLOSE', ...place, snapshot]);
     }
   }
 }
 
-function isTransient(error: unknown): error is TorcError {
-  return error instanceof TorcError && TRANSIENT.has(error.code);
+function wantedIn({ databases }: BackupPlanPartition, options: KeyReadOptions): number[] {
+  return databases.filter((db) => options.databases.includes(db));
+}
+
+function isTransient(error: unknown): error is Error {
+  return error instanceof TransientBackupError || error instanceof NeedsJointSnapshot;
 }

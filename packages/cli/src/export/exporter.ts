@@ -1,24 +1,13 @@
-/**
- * Copies databases to an export file, key by key.
- *
- * 1. Each key is written as it was at one moment. If a key changes between two of its parts, the file is truncated to
- *    the key's start, and the key is read again.
- * 2. Memory is bounded by `READ_AHEAD_KEYS` first parts, whatever the size of a key.
- */
+/** Writes the libraries and keys of an export to its file. A key that cannot be written whole is taken back. */
 import { CodecError } from '@torc/base/errors';
-import { TorcError } from '@torc/client/api/errors';
+import { EXPORT_DAMAGED, EXPORT_KEY, EXPORT_MORE, EXPORT_TAKE_BACK, type ExportItem } from '@torc/wire/export-batch';
+import { BackupError } from '../backup/backup-error.ts';
 import type { ExportFile } from './export-file.ts';
 import type { ExportFormat } from './export-format.ts';
-import type { ExportSource, DumpedValueChunk } from './export-source.ts';
+import type { ExportSource } from './export-source.ts';
 
-/** The data that an export can leave out. The last two affect a whole key. */
-export type OmittedDataKind =
-  | 'field-expiries'
-  | 'siblings'
-  | 'libraries'
-  | 'refused-library'
-  | 'changing'
-  | 'unreadable';
+/** The data that an export can leave out. The last affects a whole key. */
+export type OmittedDataKind = 'field-expiries' | 'siblings' | 'libraries' | 'refused-library' | 'unreadable';
 
 export interface DataOmittedFromExport {
   readonly kind: OmittedDataKind;
@@ -30,13 +19,19 @@ export interface ExportListener {
   onLoss(loss: DataOmittedFromExport): void;
   /** The key is in the file, but not every server can read it. */
   onWarning(key: { readonly db: number; readonly name: Uint8Array }, detail: string): void;
+  /** All keys are written again, so the losses and warnings about keys are void. */
+  onRestart(reason: string): void;
 }
 
-const READ_AHEAD_KEYS = 128;
-const MAX_ATTEMPTS = 5;
-
-/** The reply if a stream's entries do not fit into nodes of the usual size. */
-const NEEDS_SMALL_NODES = /too large to dump/;
+/** A key whose value may have further parts. */
+interface OpenKey {
+  readonly key: { readonly db: number; readonly name: Uint8Array };
+  readonly siblingCount: number;
+  readonly expiringFieldCount: number;
+  readonly encode: (part: Uint8Array) => Iterable<Uint8Array>;
+  readonly warnings: { first: string; count: number };
+  readonly rollBack: () => Promise<void>;
+}
 
 export class Exporter {
   keyCount = 0;
@@ -44,16 +39,15 @@ export class Exporter {
   readonly #file: ExportFile;
   readonly #format: ExportFormat;
   readonly #listener: ExportListener;
-  readonly #options: readonly string[];
+  #open: OpenKey | undefined;
 
   constructor(file: ExportFile, format: ExportFormat, listener: ExportListener) {
     this.#file = file;
     this.#format = format;
     this.#listener = listener;
-    this.#options = format.keepsFieldExpiries ? ['FIELDEXPIRIES'] : [];
   }
 
-  async copyLibraries(source: ExportSource): Promise<void> {
+  async copyLibraries(source: Pick<ExportSource, 'libraries'>): Promise<void> {
     try {
       for (const code of await source.libraries()) {
         const detail = this.#format.libraryProblem(code);
@@ -65,95 +59,101 @@ export class Exporter {
         this.libraryCount += 1;
       }
     } catch (error) {
-      if (!(error instanceof TorcError && error.code === 'denied')) throw error;
+      if (!(error instanceof BackupError && error.message.includes('NOPERM'))) throw error;
       this.#listener.onLoss({ kind: 'libraries', detail: `function libraries were not exported: ${error.message}` });
     }
   }
 
-  async copyKeys(source: ExportSource): Promise<void> {
-    for await (const names of source.keyPages()) {
-      const firstParts: Promise<DumpedValueChunk | undefined>[] = [];
-      for (const [index, name] of names.entries()) {
-        // Requests are added in bursts, so that many share a write to the socket.
-        if (firstParts.length <= READ_AHEAD_KEYS / 2) {
-          for (const later of names.slice(index + firstParts.length, index + READ_AHEAD_KEYS)) {
-            const part = source.part(later, this.#options);
-            // A failure is handled when it is the key's turn.
-            part.catch(() => {});
-            firstParts.push(part);
-          }
-        }
-        await this.#copyKey(source, name, firstParts.shift());
+  async copyKeys(source: Pick<ExportSource, 'readKeys'>, databases: readonly number[]): Promise<void> {
+    const rollBack = this.#savepoint();
+    await source.readKeys(
+      { databases, keepsFieldExpiries: this.#format.keepsFieldExpiries },
+      {
+        add: async (items) => {
+          for (const item of items) await this.#add(item);
+        },
+        restart: async (reason) => {
+          [this.#open, this.keyCount] = [undefined, 0];
+          await rollBack();
+          this.#listener.onRestart(reason);
+        },
+      },
+    );
+    this.#endKey();
+  }
+
+  #add(item: ExportItem): Promise<void> | void {
+    switch (item[0]) {
+      case EXPORT_KEY: {
+        const [, db, name, expiry, siblingCount, expiringFieldCount, part] = item;
+        const key = { db, name, expiresAtMs: expiry === 0 ? undefined : expiry };
+        const warnings = { first: '', count: 0 };
+        this.#endKey();
+        const rollBack = this.#savepoint();
+        const encode = this.#format.key(key, (detail) => {
+          if (warnings.count++ === 0) warnings.first = detail;
+        });
+        this.#open = { key, siblingCount, expiringFieldCount, encode, warnings, rollBack };
+        return this.#write(part);
       }
+      case EXPORT_MORE:
+        return this.#write(item[1]);
+      case EXPORT_TAKE_BACK:
+        return this.#takeBackKey();
+      case EXPORT_DAMAGED:
+        this.#endKey();
+        return this.#reportUnreadable({ db: item[1], name: item[2] }, Buffer.from(item[3]).toString());
     }
   }
 
-  async #copyKey(
-    source: ExportSource,
-    name: Uint8Array,
-    readAhead?: Promise<DumpedValueChunk | undefined>,
-  ): Promise<void> {
-    const key = { db: source.db, name };
-    const startBytes = this.#file.sizeBytes;
-    const restoreFormat = this.#format.savepoint();
-    let options = this.#options;
-    let loss: DataOmittedFromExport | undefined;
-    for (let attempt = 1; attempt <= MAX_ATTEMPTS && loss?.kind !== 'unreadable'; attempt += 1) {
-      try {
-        const first = await ((attempt === 1 ? readAhead : undefined) ?? source.part(name, options));
-        if (first === undefined || (await this.#copyValue(source, name, options, first))) return;
-        loss = { kind: 'changing', key, detail: 'not exported: it kept changing while it was read; stop its writers' };
-      } catch (error) {
-        if (error instanceof CodecError || (error instanceof TorcError && error.code === 'damaged')) {
-          loss = { kind: 'unreadable', key, detail: `not exported: ${error.message}` };
-        } else if (error instanceof TorcError && NEEDS_SMALL_NODES.test(error.message)) {
-          options = [...this.#options, 'SMALLNODES'];
-        } else throw error;
-      }
-      restoreFormat();
-      await this.#file.truncate(startBytes);
+  /** Skips the part if its key has been taken back. */
+  async #write(part: Uint8Array): Promise<void> {
+    const open = this.#open;
+    if (open === undefined) return;
+    try {
+      await this.#file.append(open.encode(part));
+    } catch (error) {
+      if (!(error instanceof CodecError)) throw error;
+      await this.#takeBackKey();
+      this.#reportUnreadable(open.key, error.message);
     }
-    if (loss !== undefined) this.#listener.onLoss(loss);
   }
 
-  /** Returns false if the key has changed since `first`. */
-  async #copyValue(
-    source: ExportSource,
-    name: Uint8Array,
-    options: readonly string[],
-    first: DumpedValueChunk,
-  ): Promise<boolean> {
-    const { expiresAtMs, expiringFieldCount, siblingCount } = first;
-    const key = { db: source.db, name, expiresAtMs };
-    const warned = { first: '', count: 0 };
-    const encode = this.#format.key(key, (detail) => {
-      if (warned.count++ === 0) warned.first = detail;
-    });
-    await this.#file.append(encode(first.bytes));
-    for (let cursor = first.next; cursor !== undefined; ) {
-      const part = await source.part(name, options, cursor);
-      if (part === undefined) return false;
-      await this.#file.append(encode(part.bytes));
-      cursor = part.next;
-    }
+  async #takeBackKey(): Promise<void> {
+    await this.#open?.rollBack();
+    this.#open = undefined;
+  }
+
+  #reportUnreadable(key: OpenKey['key'], reason: string): void {
+    this.#listener.onLoss({ kind: 'unreadable', key, detail: `not exported: ${reason}` });
+  }
+
+  #endKey(): void {
+    if (this.#open === undefined) return;
+    const { key, siblingCount, expiringFieldCount, warnings } = this.#open;
+    this.#open = undefined;
     this.keyCount += 1;
-    if (warned.count > 0) {
-      this.#listener.onWarning(
-        key,
-        warned.count === 1 ? warned.first : `${warned.first} (the first of ${warned.count})`,
-      );
+    if (warnings.count > 0) {
+      const { first, count } = warnings;
+      this.#listener.onWarning(key, count === 1 ? first : `${first} (the first of ${count})`);
     }
     if (siblingCount > 1) {
-      this.#listener.onLoss({
-        kind: 'siblings',
-        key,
-        detail: `only the newest of its ${siblingCount} siblings was exported`,
-      });
+      const detail = `only the newest of its ${siblingCount} siblings was exported`;
+      this.#listener.onLoss({ kind: 'siblings', key, detail });
     }
     if (expiringFieldCount > 0 && !this.#format.keepsFieldExpiries) {
       const detail = `${expiringFieldCount} of its fields lost their expiry, which JSON Lines would keep`;
       this.#listener.onLoss({ kind: 'field-expiries', key, detail });
     }
-    return true;
+  }
+
+  /** Returns a function that truncates the file to its present size. */
+  #savepoint(): () => Promise<void> {
+    const { sizeBytes } = this.#file;
+    const restoreFormat = this.#format.savepoint();
+    return () => {
+      restoreFormat();
+      return this.#file.truncate(sizeBytes);
+    };
   }
 }

@@ -1,34 +1,25 @@
-/** Tests what the exporter does when a key changes, or cannot be read, between its parts. */
+/** Tests what the exporter does when a key cannot be read to its end, or when all keys are read again. */
 import assert from 'node:assert/strict';
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
-import { TorcError } from '@torc/client/api/errors';
-import type { ScriptValue } from '@torc/client/api/script-value';
-import type { Store } from '@torc/client/api/store';
 import { RdbReader } from '@torc/rdb/read/rdb-reader';
+import { EXPORT_DAMAGED, EXPORT_KEY, EXPORT_MORE, EXPORT_TAKE_BACK, type ExportItem } from '@torc/wire/export-batch';
 import { ExportFile } from '../../src/export/export-file.ts';
 import { rdbFormat } from '../../src/export/export-format.ts';
-import { ExportSource } from '../../src/export/export-source.ts';
+import type { ExportSink } from '../../src/export/export-source.ts';
 import { Exporter } from '../../src/export/exporter.ts';
 
 const folder = await mkdtemp(join(tmpdir(), 'torc-export-'));
 after(() => rm(folder, { recursive: true }));
 
-/** Returns a reply of TORC.DUMP. The bytes `00 04` start a string of four bytes. */
-function part(cursor: string, bytes: string, siblingCount = 1): ScriptValue {
-  return [Buffer.from(cursor), Buffer.from(bytes, 'latin1'), 0, siblingCount, 0];
+/** Begins a key in database 2. The bytes `00 04` start a string of four bytes. */
+function key(name: string, bytes: string, siblingCount = 1): ExportItem {
+  return [EXPORT_KEY, 2, Buffer.from(name), 0, siblingCount, 0, Buffer.from(bytes, 'latin1')];
 }
 
-/** Exports database 2 of a node that gives these replies to TORC.DUMP for each key, in order. */
-async function exported(replies: Record<string, ScriptValue[]>): Promise<{ keys: string[]; losses: string[] }> {
-  const command = async ([name, key]: readonly unknown[]): Promise<ScriptValue | undefined> => {
-    if (name === 'TORC.SCAN') return [Buffer.from('0'), Object.keys(replies).map((one) => Buffer.from(one))];
-    const reply = replies[String(key)]?.shift();
-    if (reply instanceof TorcError) throw reply;
-    return reply;
-  };
+async function exported(read: (sink: ExportSink) => Promise<void>): Promise<{ keys: string[]; losses: string[] }> {
   const path = join(folder, 'out.rdb');
   await rm(path, { force: true });
   const [file, format] = [await ExportFile.create(path, false), rdbFormat()];
@@ -36,10 +27,11 @@ async function exported(replies: Record<string, ScriptValue[]>): Promise<{ keys:
   try {
     await file.append(format.start());
     const exporter = new Exporter(file, format, {
-      onLoss: ({ kind, key }) => losses.push(`${String(key?.name)} ${kind}`),
+      onLoss: (loss) => losses.push(`${String(loss.key?.name)} ${loss.kind}`),
+      onRestart: (reason) => losses.push(reason),
       onWarning: (_, detail) => assert.fail(detail),
     });
-    await exporter.copyKeys(new ExportSource({ command } as Partial<Store> as Store, 2));
+    await exporter.copyKeys({ readKeys: (_, sink) => read(sink) }, [2]);
     await file.append(format.end());
     await file.commit();
   } finally {
@@ -56,27 +48,30 @@ async function exported(replies: Record<string, ScriptValue[]>): Promise<{ keys:
   return { keys, losses };
 }
 
-test('a key that changes while it is being exported is read again, and a deleted one is left out', async () => {
-  const result = await exported({
-    changed: [part('1', '\0\x04ol'), null, part('1', '\0\x04ne'), part('0', 'w!')],
-    deleted: [part('1', '\0\x04ol'), null, null],
-    gone: [null],
-    retried: [new TorcError('unavailable', 'no leader'), part('0', '\0\x01v')],
+test('an export reports keys that are damaged or have concurrent values, and its file stays valid', async () => {
+  const result = await exported(async (sink) => {
+    await sink.add([key('parts', '\0\x04ne')]);
+    await sink.add([[EXPORT_MORE, Buffer.from('w!')], key('damaged', '\0\x04ol'), [EXPORT_TAKE_BACK]]);
+    await sink.add([[EXPORT_DAMAGED, 2, Buffer.from('damaged'), Buffer.from('a page is missing')]]);
+    await sink.add([key('twins', '\0\x01v', 2)]);
   });
-  assert.deepEqual(result, { keys: ['2 changed=new!', '2 retried=v'], losses: [] });
+  assert.deepEqual(result, { keys: ['2 parts=new!', '2 twins=v'], losses: ['damaged unreadable', 'twins siblings'] });
 });
 
-test('an export reports keys that are damaged, have concurrent values, or change during every retry', async () => {
-  const result = await exported({
-    busy: Array.from({ length: 5 }, () => [part('1', '\0\x04ol'), null]).flat(),
-    damaged: [part('1', '\0\x04ol'), new TorcError('damaged', 'DAMAGED a page is missing')],
-    twins: [part('0', '\0\x01v', 2)],
+test('an export that starts again keeps none of the earlier keys', async () => {
+  const result = await exported(async (sink) => {
+    await sink.add([key('old', '\0\x01v'), key('partial', '\0\x04ol')]);
+    await sink.restart('a failover');
+    await sink.add([key('new', '\0\x01v')]);
   });
-  assert.deepEqual(result, { keys: ['2 twins=v'], losses: ['busy changing', 'damaged unreadable', 'twins siblings'] });
+  assert.deepEqual(result, { keys: ['2 new=v'], losses: ['a failover'] });
 });
 
 test('a failed export leaves no file', async () => {
-  await assert.rejects(exported({ a: [part('0', '\0\x01v')], b: [new TorcError('denied', 'NOPERM')] }), /NOPERM/);
+  await assert.rejects(
+    exported((sink) => sink.add([key('a', '\0\x01v')]).then(() => Promise.reject(new Error('NOPERM')))),
+    /NOPERM/,
+  );
   assert.deepEqual(await readdir(folder), []);
 });
 

@@ -61,7 +61,7 @@ const torcDump: CommandTableRow = {
   name: 'torc.dump',
   since: '0.2.0',
   summary:
-    'Returns a part of the DUMP payload without its trailer, for `torc export`: the next cursor, the bytes, the expiry time, the number of siblings, and the number of fields that expire. The first and last cursor is 0. The reply is nil if the key is missing, or has changed since the first part.',
+    'Returns a part of the DUMP payload without its trailer: the next cursor, the bytes, the expiry time, the number of siblings, and the number of fields that expire. The first and last cursor is 0. The reply is nil if the key is missing, or has changed since the first part.',
   syntax: 'key cursor [FIELDEXPIRIES] [SMALLNODES]',
   ...timeSlicedCommandHandler(function* (call) {
     const { args, db, node, reply, view } = call;

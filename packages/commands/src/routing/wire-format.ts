@@ -131,11 +131,11 @@ export function encodeScriptCall(
 }
 
 /**
- * Like `encodeForwardedCommand`, for a command that covers a whole unsharded database and needs no check of
- * permissions.
+ * Like `encodeForwardedCommand`, for a command on all keys of a database in one partition. `user` has the caller's
+ * permissions, as in a script's context, if the leader must check them.
  */
-export function encodeWholeDatabaseCall(args: CommandArgs, db: number): Uint8Array {
-  return encodeScriptCall(args, db, 2, NO_CONTEXT);
+export function encodeWholeDatabaseCall(args: CommandArgs, db: number, user = ''): Uint8Array {
+  return encodeScriptCall(args, db, 2, { ...NO_CONTEXT, user });
 }
 
 /** A command of a transaction, with its database. */

@@ -55,15 +55,34 @@ export interface BackupPlan {
   readonly unfinishedRestore?: UnfinishedRestore | undefined;
 }
 
+/** The reply of TORC.EXPORT PLAN. Its `others` are all other members whose addresses are known. */
+export type ExportPlan = Pick<BackupPlan, 'clusterId' | 'others' | 'shares' | 'needsJointSnapshot'>;
+
+export function standaloneExportPlan(node: TorcNode): ExportPlan {
+  return { clusterId: null, others: [], shares: [backupPartitionOf(node, 0)] };
+}
+
+export function ringExportPlan(node: TorcNode, host: ServerRingAccess, isTls: boolean): ExportPlan {
+  const { leaders, ring, router } = memberOf(node) as RingMember;
+  const shares = [...leaders.partitions.all()].map(({ partition }): BackupPlanPartition => {
+    const leader = clientAddressOf(host, router.routes.to(partition) ?? ring.actor, isTls);
+    return { ...backupPartitionOf(node, partition), leader };
+  });
+  return {
+    clusterId: host.ring.clusterId,
+    others: ring.others.flatMap((actor) => clientAddressOf(host, actor, isTls) ?? []),
+    shares: shares.filter(({ databases }) => databases.length > 0),
+    needsJointSnapshot: leaders.partitions.allowsTransactions,
+  };
+}
+
 export function standaloneBackupPlan(node: TorcNode): BackupPlan {
   const databases = standaloneDatabases(node).map((status) => ({ ...plannedDatabase(node, status), layout: null }));
   const storeIds = [node.engine.state(STATE_STORE_ID)].filter((id) => id !== 0);
   return {
-    clusterId: null,
+    ...standaloneExportPlan(node),
     storeIds,
-    others: [],
     databases,
-    shares: [backupPartitionOf(node, 0)],
     hints: {},
     unreachable: [],
     unfinishedRestore: unfinishedRestoreOf(node.engine),
@@ -78,21 +97,13 @@ export async function ringBackupPlan(node: TorcNode, host: ServerRingAccess, isT
   const answers = [...reports].flatMap(([actor, report]) => (typeof report === 'string' ? [] : [{ ...report, actor }]));
   const hinting = answers.filter(({ hints }) => hints > 0);
   const silent = [...reports].filter(([, report]) => typeof report === 'string');
-  const shares = [...member.leaders.partitions.all()].map(({ partition }): BackupPlanPartition => {
-    return {
-      ...backupPartitionOf(node, partition),
-      leader: addressOf(member.router.routes.to(partition) ?? ring.actor),
-    };
-  });
   return {
-    clusterId: ring.clusterId,
+    ...ringExportPlan(node, host, isTls),
     storeIds: [...new Set(answers.map(({ storeId }) => storeId))].filter((id) => id !== 0),
     others: answers.flatMap(({ actor }) => addressOf(actor) ?? []),
     databases: statuses.map((status) => plannedDatabase(node, status)),
-    shares: shares.filter(({ databases }) => databases.length > 0),
     hints: Object.fromEntries(hinting.map(({ actor, hints }) => [ring.nameOf(actor), hints])),
     unreachable: silent.map(([actor]) => ring.nameOf(actor)),
-    needsJointSnapshot: member.leaders.partitions.allowsTransactions,
     unfinishedRestore: unfinishedRestoreOf(node.engine),
   };
 }

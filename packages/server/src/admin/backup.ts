@@ -3,39 +3,36 @@
  * the leader of that partition, so a client needs only one node.
  */
 import { randomUUID } from 'node:crypto';
-import type { Level } from '@torc/base/consistency-level';
 import { CodecError, Refusal } from '@torc/base/errors';
 import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
 import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION } from '@torc/commands/acl/user';
-import { jsonOrErrorReply } from '@torc/commands/admin/ring/json-reply';
 import { SYNTAX_ERROR } from '@torc/commands/args';
 import type { Call } from '@torc/commands/call';
 import { CommandAborted } from '@torc/commands/errors';
-import { renderError } from '@torc/commands/render';
-import type { RingAccess } from '@torc/commands/ring-access';
-import { copyCallArgsWithSession, forwardToRingPosition } from '@torc/commands/routing/forward';
 import { memberOf } from '@torc/control/member';
-import type { HeldSnapshots } from '@torc/ring/backup/held-snapshots';
-import { JointSnapshotError } from '@torc/ring/transactions/joint-snapshot';
-import { mayHaveRunTransactions } from '@torc/ring/backup/transaction-traces';
-import { runInBackground } from '@torc/storage/background-errors';
 import { EngineKey } from '@torc/storage/key';
 import { STATE_LAST_BACKUP_MS, STATE_STORE_ID } from '@torc/storage/state-variable-ids';
-import { backupPartitionName, backupPartitionOf } from '../backup/backup-partition.ts';
-import type { BackupEntryBatch } from '../backup/batch.ts';
-import { HASH_RING_POSITION_COUNT } from '../backup/digest-list.ts';
+import { backupPartitionName } from '../backup/backup-partition.ts';
+import { BackupEntryBatch } from '../backup/batch.ts';
 import { RestoredEntryWriter } from '../backup/entry-writer.ts';
-import { type BackupEntry, NO_BYTES, readEntries } from '../backup/entry.ts';
-import { NEEDS_JOINT_SNAPSHOT_ERROR, SNAPSHOT_GONE_ERROR, TRY_AGAIN_ERROR_CODE } from '../backup/open-snapshots.ts';
+import { type BackupEntry, readEntries } from '../backup/entry.ts';
+import { TRY_AGAIN_ERROR_CODE } from '../backup/open-snapshots.ts';
 import { noteRestore } from '../backup/unfinished-restore.ts';
-import { jointSnapshotPlan, ringBackupPlan, standaloneBackupPlan } from './backup-plan.ts';
-import type { ServerCommandCall, ServerContainerCommand, ServerSubcommand } from './server-info.ts';
+import { ringBackupPlan, standaloneBackupPlan } from './backup-plan.ts';
+import {
+  atLeader,
+  atSnapshot,
+  BAD_POSITION,
+  BATCH_SYNTAX,
+  openPartition,
+  placeKeys,
+  POSITION_SYNTAX,
+  SNAPSHOT_SUBCOMMANDS,
+  snapshotId,
+  planHandlers,
+} from './backup-snapshots.ts';
+import type { ServerCommandCall, ServerContainerCommand } from './server-info.ts';
 
-const POSITION_SYNTAX = 'database:integer position:integer';
-const BATCH = `${POSITION_SYNTAX} snapshot batch:integer`;
-const BAD_POSITION = 'ERR invalid database or ring position';
-const NO_JOINT_SNAPSHOTS = 'only a ring that runs commands across slots takes joint snapshots';
-const SNAPSHOT_ID_CHARS = 64;
 const MAX_CLUSTER_ID_CHARS = 255;
 const MAX_DATABASE_LIST_CHARS = 4096;
 
@@ -52,37 +49,9 @@ export const torcBackupCommand: ServerContainerCommand = {
   subcommands: {
     plan: {
       summary: 'Returns the databases, the partitions with their leaders, and the undelivered hints, as JSON.',
-      complexity: 'O(P) with P partitions',
-      syntax: '[TLS]',
-      run: (call) =>
-        (isTlsMisspelt(call) ? renderError(SYNTAX_ERROR) : jsonOrErrorReply(standaloneBackupPlan(call.node)))(
-          call.reply,
-        ),
-      onRing: async (call, _, host) =>
-        isTlsMisspelt(call)
-          ? renderError(SYNTAX_ERROR)
-          : jsonOrErrorReply(await ringBackupPlan(call.node, host, wantsTls(call))),
+      ...planHandlers(standaloneBackupPlan, ringBackupPlan),
     },
-    snapshot: {
-      since: '0.4.0',
-      summary: 'Takes a joint snapshot of all partitions, and returns the node and the id of each part, as JSON.',
-      complexity: 'O(P) with P partitions',
-      syntax: '[TLS]',
-      run: ({ reply }) => reply.error(`ERR ${NO_JOINT_SNAPSHOTS}`),
-      async onRing(call, _, host) {
-        if (isTlsMisspelt(call)) return renderError(SYNTAX_ERROR);
-        const member = memberOf(call.node);
-        // The client may have learned of the ring's format from a member that knows a newer topology.
-        if (member?.leaders.partitions.allowsTransactions !== true)
-          return renderError(`${TRY_AGAIN_ERROR_CODE} ${NO_JOINT_SNAPSHOTS}`);
-        try {
-          return jsonOrErrorReply(await jointSnapshotPlan(member, host, wantsTls(call)));
-        } catch (error) {
-          if (!(error instanceof JointSnapshotError)) throw error;
-          return renderError(`${TRY_AGAIN_ERROR_CODE} ${error.message}`);
-        }
-      },
-    },
+    snapshot: { ...SNAPSHOT_SUBCOMMANDS.snapshot, since: '0.4.0' },
     share: {
       since: '0.4.0',
       summary: 'Like OPEN, for a partition of a joint snapshot.',
@@ -92,48 +61,29 @@ export const torcBackupCommand: ServerContainerCommand = {
         const [place] = placeKeys(call);
         if (place === undefined) return call.reply.error(BAD_POSITION);
         const id = randomUUID();
-        const share = call.server.backups.snapshots.openJoint(id, snapshotId(call), place.bucket, place.position);
+        const share = call.server.backups.snapshots.openJoint(id, snapshotId(call), place);
         call.reply.value([id, backupPartitionName(share)]);
       },
     },
-    keep: {
-      since: '0.4.0',
-      summary: "Keeps a node's part of a joint snapshot for another minute.",
-      syntax: `${POSITION_SYNTAX} snapshot`,
-      ...atSnapshot(),
-      run(call): void {
-        if (heldSnapshotsOf(call)?.keepAlive(snapshotId(call)) === true) call.reply.ok();
-        else call.reply.error(SNAPSHOT_GONE_ERROR);
-      },
-    },
+    keep: { ...SNAPSHOT_SUBCOMMANDS.keep, since: '0.4.0' },
     open: {
       summary: 'Takes a snapshot of a partition, and returns its id and its key range once its writes are committed.',
       syntax: POSITION_SYNTAX,
       // At `strict`, the reply waits until a majority has acknowledged an append that follows the snapshot. The
       // snapshot then has every committed write, and none that a later leader could roll back.
       ...atLeader('strict', (call, host, place) => call.server.backups.legacy.open(call.session, host, place)),
-      run(call): void {
-        const { engine } = call.node;
-        const member = memberOf(call.node);
-        if (member !== undefined && mayHaveRunTransactions(engine, member.leaders.partitions, call.origin.partition))
-          return call.reply.error(NEEDS_JOINT_SNAPSHOT_ERROR);
-        const share = backupPartitionOf(call.node, call.origin.partition);
-        const id = randomUUID();
-        call.server.backups.snapshots.open(id, share);
-        call.waitForAll();
-        call.reply.value([id, backupPartitionName(share)]);
-      },
+      run: (call) => openPartition(call),
     },
     digests: {
       summary: 'Returns the digests of a batch of entries, their number and size, 1 if it is the last, and key counts.',
-      syntax: BATCH,
+      syntax: BATCH_SYNTAX,
       ...atSnapshot(),
       begin: readBatch,
       run: ({ reply, result }) => reply.value((result as BackupEntryBatch).summary()),
     },
     entries: {
       summary: 'Returns the compressed entries of a batch, or only those whose bits are set in a mask.',
-      syntax: `${BATCH} [mask]`,
+      syntax: `${BATCH_SYNTAX} [mask]`,
       ...atSnapshot(),
       begin: readBatch,
       run(call): void {
@@ -144,16 +94,7 @@ export const torcBackupCommand: ServerContainerCommand = {
         call.reply.value(blocks);
       },
     },
-    close: {
-      summary: 'Frees a snapshot.',
-      syntax: `${POSITION_SYNTAX} snapshot`,
-      ...atSnapshot(),
-      run(call): void {
-        call.server.backups.snapshots.close(snapshotId(call));
-        heldSnapshotsOf(call)?.free(snapshotId(call));
-        call.reply.ok();
-      },
-    },
+    close: SNAPSHOT_SUBCOMMANDS.close,
     mark: {
       summary: 'Gives this node the id by which backups recognize their store, unless it has one.',
       syntax: 'store:integer [cluster-id]',
@@ -205,59 +146,6 @@ export const torcBackupCommand: ServerContainerCommand = {
   },
 };
 
-/** Routes a subcommand by the database and the position in its first two arguments, unless `intercept` answers it. */
-function atLeader(
-  level: Level,
-  intercept?: (call: ServerCommandCall, host: RingAccess, place: EngineKey) => Promise<Uint8Array> | undefined,
-): Partial<ServerSubcommand> {
-  return {
-    isHintable: false,
-    isForwarded: () => true,
-    places: placeKeys,
-    forward(call, ringHost, forwarder): void {
-      const [place] = placeKeys(call);
-      if (place === undefined)
-        return forwarder.sink.settle(renderError(BAD_POSITION), 0, copyCallArgsWithSession(call));
-      const answer = intercept?.(call as ServerCommandCall, ringHost, place);
-      if (answer === undefined) return forwardToRingPosition(call, ringHost, forwarder, place, level);
-      const caller = copyCallArgsWithSession(call);
-      const settled = answer.then((bytes) => forwarder.sink.settle((reply) => reply.raw(bytes), 0, caller));
-      void runInBackground(call.server.clock, settled);
-    },
-  };
-}
-
-/** The node that has the snapshot answers by itself, even if it no longer leads the partition. */
-function atSnapshot(): Partial<ServerSubcommand> {
-  const isForwarded = (call: Call): boolean =>
-    !(call as ServerCommandCall).server.backups.snapshots.has(snapshotId(call)) &&
-    heldSnapshotsOf(call)?.has(snapshotId(call)) !== true;
-  return { ...atLeader('quorum'), isForwarded };
-}
-
-function heldSnapshotsOf({ node }: Call): HeldSnapshots | undefined {
-  return memberOf(node)?.transactions.heldSnapshots;
-}
-
-function isTlsMisspelt(call: Call): boolean {
-  return call.args.count > 2 && !wantsTls(call);
-}
-
-function wantsTls(call: Call): boolean {
-  return call.args.count > 2 && call.isWord(2, 'tls');
-}
-
-function snapshotId(call: Call): string {
-  return call.text(4, SNAPSHOT_ID_CHARS);
-}
-
-/** Returns an empty key at the position that the arguments name, or no key if they are invalid. */
-function placeKeys(call: Call): EngineKey[] {
-  const [db, position = -1] = [call.database(2), call.integer(3)];
-  if (typeof db === 'string' || position < 0 || position >= HASH_RING_POSITION_COUNT) return [];
-  return [Object.assign(new EngineKey().pointAt(db, NO_BYTES, 0, 0), { position })];
-}
-
 /** From the client's machine, the address of a member may lead to a node of another ring. */
 function requireCluster(call: Call, arg: number): void {
   if (arg >= call.args.count || call.text(arg, MAX_CLUSTER_ID_CHARS) === memberOf(call.node)?.ring.topology.clusterId)
@@ -274,7 +162,7 @@ function diskFull(): Refusal {
 }
 
 function readBatch(call: ServerCommandCall): Promise<BackupEntryBatch> {
-  return call.server.backups.snapshots.batch(snapshotId(call), call.integer(5) ?? Number.NaN);
+  return call.server.backups.snapshots.batch(snapshotId(call), call.integer(5) ?? Number.NaN, BackupEntryBatch);
 }
 
 function restore(call: ServerCommandCall): void {

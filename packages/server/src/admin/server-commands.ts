@@ -1,6 +1,7 @@
 /**
- * The server's command table. Four commands are defined in this folder, because they use parts of this package: the
- * backup codecs (TORC.BACKUP), the join protocol (TORC.CHANGE, TORC.JOIN) and the CLI's status format (TORC.STATUS).
+ * The server's command table. Some commands are defined in this folder, because they use parts of this package: the
+ * snapshots of backups (TORC.BACKUP, TORC.EXPORT), the join protocol (TORC.CHANGE, TORC.JOIN) and the CLI's status
+ * format (TORC.STATUS).
  */
 import type { CommandCatalog } from '@torc/commands/acl/command-catalog';
 import { commandCatalogOf } from '@torc/commands/acl/command-catalog-of';
@@ -11,6 +12,7 @@ import { defineCommandGroup } from '@torc/commands/table/row';
 import { torcBackupCommand } from './backup.ts';
 import { torcBudgetsCommand } from './budgets.ts';
 import { torcMembershipChangeCommand } from './change.ts';
+import { torcExportCommand } from './export.ts';
 import { torcJoinCommand } from './join.ts';
 import { torcStatusCommand } from './status.ts';
 
@@ -21,6 +23,7 @@ export const COMMANDS: CommandTable = new CommandTable([
     torcBackupCommand,
     torcBudgetsCommand,
     torcMembershipChangeCommand,
+    torcExportCommand,
     torcJoinCommand,
     torcStatusCommand,
   ]),

@@ -1,5 +1,5 @@
 /**
- * The snapshots that backups are reading. A snapshot pins tables and memtables, and its client may be connected to
+ * The snapshots that backups and exports are reading. A snapshot pins tables and memtables, and its client may be connected to
  * another member, so it is freed on request, or when it has been idle for too long.
  */
 import { BufferPool } from '@torc/base/buffer-pool';
@@ -8,8 +8,9 @@ import { CommandAborted } from '@torc/commands/errors';
 import { memberOf } from '@torc/control/member';
 import { BACKUP_IDLE_TIMEOUT_MS, type PinnedShare } from '@torc/ring/backup/held-snapshots';
 import type { TorcNode } from '@torc/node/node';
+import type { EngineKey } from '@torc/storage/key';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { type BackupEntryBatch, BACKUP_BATCH_BYTES } from './batch.ts';
+import { BACKUP_BATCH_BYTES } from './batch.ts';
 import { BatchReader } from './batch-reader.ts';
 import type { BackupPartition } from './backup-partition.ts';
 
@@ -33,6 +34,16 @@ export const LEGACY_BACKUP_INTERRUPTED_ERROR =
 
 export const SNAPSHOT_GONE_ERROR = 'TRYAGAIN the snapshot has expired, or its partition has moved';
 
+interface Batch {
+  /** Frees the batch's memory. */
+  release(): void;
+}
+
+type Batches = AsyncGenerator<Batch, void, void>;
+
+/** Divides the keys of a snapshot into batches. Default: as the entries of a backup. */
+export type ReadShare = (pinned: Pick<PinnedShare, 'share' | 'snapshot'>) => Batches;
+
 export class OpenSnapshots {
   readonly #node: TorcNode;
   readonly #clock: Clock;
@@ -54,30 +65,32 @@ export class OpenSnapshots {
   }
 
   /** Takes a snapshot, which may include writes that are not committed yet. `id` must never be used again. */
-  open(id: string, share: BackupPartition): void {
+  open(id: string, share: BackupPartition, read?: ReadShare): void {
     this.#makeRoom();
     this.#node.turnBudget.markAsBackground();
     const snapshot = this.#node.engine.snapshots.take();
-    this.#add(id, { share, snapshot, release: () => snapshot.close() });
+    this.#add(id, { share, snapshot, release: () => snapshot.close() }, read);
   }
 
   /** Like `open`, for the share of a joint snapshot that contains a position of a database. */
-  openJoint(id: string, jointId: string, db: number, position: number): BackupPartition {
+  openJoint(id: string, jointId: string, { bucket, position }: EngineKey, read?: ReadShare): BackupPartition {
     this.#makeRoom();
-    const pinned = memberOf(this.#node)?.transactions.heldSnapshots.pin(jointId, db, position);
+    const pinned = memberOf(this.#node)?.transactions.heldSnapshots.pin(jointId, bucket, position);
     if (pinned === undefined) throw new CommandAborted(SNAPSHOT_GONE_ERROR);
-    this.#add(id, pinned);
+    this.#add(id, pinned, read);
     return pinned.share;
   }
 
-  /** Returns the batch with this number, which must be that of the previous call or the next one. */
-  batch(id: string, number: number): Promise<BackupEntryBatch> {
+  /**
+   * Returns the batch with this number, which must be that of the previous call or the next one. `kind` is the class of
+   * the batches for which the snapshot must have been opened.
+   */
+  async batch<Kind extends Batch>(id: string, number: number, kind: new (...args: never[]) => Kind): Promise<Kind> {
     const snapshot = this.#open.get(id);
-    const batch = snapshot?.batch(number);
-    if (snapshot === undefined || batch === undefined) {
-      return Promise.reject(new CommandAborted(SNAPSHOT_GONE_ERROR));
-    }
-    this.#restartIdleTimer(id, snapshot);
+    const reading = snapshot?.batch(number);
+    if (snapshot !== undefined && reading !== undefined) this.#restartIdleTimer(id, snapshot);
+    const batch = await reading;
+    if (!(batch instanceof kind)) throw new CommandAborted(SNAPSHOT_GONE_ERROR);
     return batch;
   }
 
@@ -105,8 +118,9 @@ export class OpenSnapshots {
     if (this.#open.size >= MAX_OPEN_BACKUP_SNAPSHOTS) this.#closeOldestUnread();
   }
 
-  #add(id: string, pinned: PinnedShare): void {
-    const snapshot = new OpenSnapshot(this.#node, pinned, this.#pool);
+  #add(id: string, pinned: PinnedShare, read: ReadShare | undefined): void {
+    const batches = read?.(pinned) ?? new BatchReader(this.#node, pinned.snapshot, this.#pool).batches(pinned.share);
+    const snapshot = new OpenSnapshot(this.#node, pinned, batches);
     this.#open.set(id, snapshot);
     this.#restartIdleTimer(id, snapshot);
   }
@@ -129,24 +143,24 @@ class OpenSnapshot {
   timer: Timer | undefined;
   readonly #node: TorcNode;
   readonly #pinned: PinnedShare;
-  readonly #batches: AsyncGenerator<BackupEntryBatch, void, void>;
+  readonly #batches: Batches;
   #number = -1;
-  #current: Promise<BackupEntryBatch> | undefined;
-  #next: Promise<BackupEntryBatch> | undefined;
+  #current: Promise<Batch> | undefined;
+  #next: Promise<Batch> | undefined;
   /** The buffer of the connection that last asked for entries. */
   #reply: ReplyBuffer | undefined;
 
-  constructor(node: TorcNode, pinned: PinnedShare, pool: BufferPool) {
+  constructor(node: TorcNode, pinned: PinnedShare, batches: Batches) {
     this.#node = node;
     this.#pinned = pinned;
-    this.#batches = new BatchReader(node, pinned.snapshot, pool).batches(pinned.share);
+    this.#batches = batches;
   }
 
   get isUnread(): boolean {
     return this.#current === undefined;
   }
 
-  batch(number: number): Promise<BackupEntryBatch> | undefined {
+  batch(number: number): Promise<Batch> | undefined {
     this.#node.turnBudget.markAsBackground();
     if (number === this.#number + 1) {
       this.#number = number;
@@ -174,7 +188,7 @@ class OpenSnapshot {
   }
 
   /** `whileOpen` also observes a failure, so a batch that is never requested causes no unhandled rejection. */
-  #read(): Promise<BackupEntryBatch> {
+  #read(): Promise<Batch> {
     const read = this.#batches.next().then(({ done, value }) => {
       if (done === true) throw new CommandAborted(`${TRY_AGAIN_ERROR_CODE} the snapshot has no further batch`);
       return value;
@@ -184,6 +198,6 @@ class OpenSnapshot {
 }
 
 /** A batch that could not be read has nothing to release, and its error goes to the request for it. */
-function release(batch: Promise<BackupEntryBatch> | undefined): void {
+function release(batch: Promise<Batch> | undefined): void {
   void Promise.allSettled([batch?.then((read) => read.release())]);
 }

@@ -57,7 +57,7 @@ function stallAt(file: string, port: number, command: string): NodeConnections {
     await until('keep-alives', 20_000, async () => (await callCount()) >= wanted);
     return serve();
   };
-  return new NodeConnections({ host: '127.0.0.1', port, credentials: {} }, 10);
+  return new NodeConnections({ host: '127.0.0.1', port, credentials: {} }, { keepAliveIntervalMs: 10 });
 }
 
 test('a backup and a restore send keep-alives to the node while the store stalls', async () => {

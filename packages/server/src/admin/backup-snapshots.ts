@@ -1,0 +1,160 @@
+/** The parts of TORC.BACKUP and TORC.EXPORT that take and free snapshots, and route the requests for them. */
+import { randomUUID } from 'node:crypto';
+import type { Level } from '@torc/base/consistency-level';
+import { jsonOrErrorReply } from '@torc/commands/admin/ring/json-reply';
+import { SYNTAX_ERROR } from '@torc/commands/args';
+import type { Call } from '@torc/commands/call';
+import { renderError } from '@torc/commands/render';
+import type { RingAccess } from '@torc/commands/ring-access';
+import { copyCallArgsWithSession, forwardToRingPosition } from '@torc/commands/routing/forward';
+import { memberOf } from '@torc/control/member';
+import type { TorcNode } from '@torc/node/node';
+import type { HeldSnapshots } from '@torc/ring/backup/held-snapshots';
+import { mayHaveRunTransactions } from '@torc/ring/backup/transaction-traces';
+import { JointSnapshotError } from '@torc/ring/transactions/joint-snapshot';
+import { runInBackground } from '@torc/storage/background-errors';
+import { EngineKey } from '@torc/storage/key';
+import { backupPartitionName, backupPartitionOf } from '../backup/backup-partition.ts';
+import { HASH_RING_POSITION_COUNT } from '../backup/digest-list.ts';
+import { NO_BYTES } from '../backup/entry.ts';
+import {
+  NEEDS_JOINT_SNAPSHOT_ERROR,
+  type ReadShare,
+  SNAPSHOT_GONE_ERROR,
+  TRY_AGAIN_ERROR_CODE,
+} from '../backup/open-snapshots.ts';
+import { type ExportPlan, jointSnapshotPlan } from './backup-plan.ts';
+import type { ServerCommandCall, ServerSubcommand } from './server-info.ts';
+import type { ServerRingAccess } from './server-ring-access.ts';
+
+export const POSITION_SYNTAX = 'database:integer position:integer';
+export const BATCH_SYNTAX: string = `${POSITION_SYNTAX} snapshot batch:integer`;
+export const BAD_POSITION = 'ERR invalid database or ring position';
+const NO_JOINT_SNAPSHOTS = 'only a ring that runs commands across slots takes joint snapshots';
+const SNAPSHOT_ID_CHARS = 64;
+
+export const SNAPSHOT_SUBCOMMANDS: Readonly<Record<'snapshot' | 'keep' | 'close', ServerSubcommand>> = {
+  snapshot: {
+    summary: 'Takes a joint snapshot of all partitions, and returns the node and the id of each part, as JSON.',
+    complexity: 'O(P) with P partitions',
+    syntax: '[TLS]',
+    run: ({ reply }) => reply.error(`ERR ${NO_JOINT_SNAPSHOTS}`),
+    async onRing(call, _, host) {
+      if (isTlsMisspelt(call)) return renderError(SYNTAX_ERROR);
+      const member = memberOf(call.node);
+      // The client may have learned of the ring's format from a member that knows a newer topology.
+      if (member?.leaders.partitions.allowsTransactions !== true)
+        return renderError(`${TRY_AGAIN_ERROR_CODE} ${NO_JOINT_SNAPSHOTS}`);
+      try {
+        return jsonOrErrorReply(await jointSnapshotPlan(member, host, wantsTls(call)));
+      } catch (error) {
+        if (!(error instanceof JointSnapshotError)) throw error;
+        return renderError(`${TRY_AGAIN_ERROR_CODE} ${error.message}`);
+      }
+    },
+  },
+  keep: {
+    summary: "Keeps a node's part of a joint snapshot for another minute.",
+    syntax: `${POSITION_SYNTAX} snapshot`,
+    ...atSnapshot(),
+    run(call): void {
+      if (heldSnapshotsOf(call)?.keepAlive(snapshotId(call)) === true) call.reply.ok();
+      else call.reply.error(SNAPSHOT_GONE_ERROR);
+    },
+  },
+  close: {
+    summary: 'Frees a snapshot.',
+    syntax: `${POSITION_SYNTAX} snapshot`,
+    ...atSnapshot(),
+    run(call): void {
+      call.server.backups.snapshots.close(snapshotId(call));
+      heldSnapshotsOf(call)?.free(snapshotId(call));
+      call.reply.ok();
+    },
+  },
+};
+
+/** Builds the fields of PLAN from the functions that make its reply on a standalone node and on a ring. */
+export function planHandlers(
+  standalone: (node: TorcNode) => ExportPlan,
+  ring: (node: TorcNode, host: ServerRingAccess, isTls: boolean) => ExportPlan | Promise<ExportPlan>,
+): Omit<ServerSubcommand, 'summary'> {
+  return {
+    complexity: 'O(P) with P partitions',
+    syntax: '[TLS]',
+    run(call): void {
+      if (isTlsMisspelt(call)) return call.reply.error(SYNTAX_ERROR);
+      jsonOrErrorReply(standalone(call.node))(call.reply);
+    },
+    async onRing(call, _, host) {
+      if (isTlsMisspelt(call)) return renderError(SYNTAX_ERROR);
+      return jsonOrErrorReply(await ring(call.node, host, wantsTls(call)));
+    },
+  };
+}
+
+/** Runs OPEN: takes a snapshot of the call's partition, unless that could have half of a command across slots. */
+export function openPartition(call: ServerCommandCall, read?: ReadShare): void {
+  const { engine } = call.node;
+  const member = memberOf(call.node);
+  if (member !== undefined && mayHaveRunTransactions(engine, member.leaders.partitions, call.origin.partition))
+    return call.reply.error(NEEDS_JOINT_SNAPSHOT_ERROR);
+  const share = backupPartitionOf(call.node, call.origin.partition);
+  const id = randomUUID();
+  call.server.backups.snapshots.open(id, share, read);
+  call.waitForAll();
+  call.reply.value([id, backupPartitionName(share)]);
+}
+
+/** Routes a subcommand by the database and the position in its first two arguments, unless `intercept` answers it. */
+export function atLeader(
+  level: Level,
+  intercept?: (call: ServerCommandCall, host: RingAccess, place: EngineKey) => Promise<Uint8Array> | undefined,
+): Partial<ServerSubcommand> {
+  return {
+    isHintable: false,
+    isForwarded: () => true,
+    places: placeKeys,
+    forward(call, ringHost, forwarder): void {
+      const [place] = placeKeys(call);
+      if (place === undefined)
+        return forwarder.sink.settle(renderError(BAD_POSITION), 0, copyCallArgsWithSession(call));
+      const answer = intercept?.(call as ServerCommandCall, ringHost, place);
+      if (answer === undefined) return forwardToRingPosition(call, ringHost, forwarder, place, level);
+      const caller = copyCallArgsWithSession(call);
+      const settled = answer.then((bytes) => forwarder.sink.settle((reply) => reply.raw(bytes), 0, caller));
+      void runInBackground(call.server.clock, settled);
+    },
+  };
+}
+
+/** The node that has the snapshot answers by itself, even if it no longer leads the partition. */
+export function atSnapshot(): Partial<ServerSubcommand> {
+  const isForwarded = (call: Call): boolean =>
+    !(call as ServerCommandCall).server.backups.snapshots.has(snapshotId(call)) &&
+    heldSnapshotsOf(call)?.has(snapshotId(call)) !== true;
+  return { ...atLeader('quorum'), isForwarded };
+}
+
+function heldSnapshotsOf({ node }: Call): HeldSnapshots | undefined {
+  return memberOf(node)?.transactions.heldSnapshots;
+}
+
+function isTlsMisspelt(call: Call): boolean {
+  return call.args.count > 2 && !wantsTls(call);
+}
+
+function wantsTls(call: Call): boolean {
+  return call.args.count > 2 && call.isWord(2, 'tls');
+}
+
+export function snapshotId(call: Call): string {
+  return call.text(4, SNAPSHOT_ID_CHARS);
+}
+
+/** Returns an empty key at the position that the arguments name, or no key if they are invalid. */
+export function placeKeys(call: Call): EngineKey[] {
+  const [db, position = -1] = [call.database(2), call.integer(3)];
+  if (typeof db === 'string' || position < 0 || position >= HASH_RING_POSITION_COUNT) return [];
+  return [Object.assign(new EngineKey().pointAt(db, NO_BYTES, 0, 0), { position })];
+}
