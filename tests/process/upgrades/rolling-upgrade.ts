@@ -1,7 +1,8 @@
 /**
  * Upgrades a ring of the previous release node by node, under the workloads of the fault-injection tests. They cover
  * writes, deletes, counters, contexts, expiry, MULTI, lists, blocking commands and scripts. No acknowledged write may
- * be lost, and the histories of ordered commands must be linearizable. TORC_SEED=N repeats the commands.
+ * be lost, and the histories of ordered commands must be linearizable. Upgraded nodes also get the level `sloppy`, and
+ * the clients of `new-defaults-load.ts`. TORC_SEED=N repeats the commands.
  */
 import assert from 'node:assert/strict';
 import { randomInt } from 'node:crypto';
@@ -25,6 +26,7 @@ import type { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { waitUntilJoined, fetchTorcProcessStatus, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { SEED } from '@torc/testkit/seed';
 import { until } from '@torc/testkit/until';
+import { NewDefaultsLoad } from './new-defaults-load.ts';
 
 export interface RollingUpgrade {
   /** The previous release, such as `0.6`. */
@@ -40,6 +42,8 @@ const CLIENTS = 6;
 const THINK_MS = 10;
 /** The number of acknowledged writes that each workload must reach at each stage of the upgrade. */
 const WRITES_PER_STAGE = 400;
+/** The same for each kind of call on the upgraded nodes. */
+const CALLS_PER_STAGE = 20;
 const TIMEOUT_MS = 120_000;
 const NO_LEADER = 0;
 
@@ -52,6 +56,7 @@ export class UpgradeLoads implements AsyncDisposable {
   readonly #plain: NemesisLoad;
   readonly #ordered = new LinearizabilityLoad();
   readonly #queues = new JobQueueLoad();
+  readonly #newDefaults = new NewDefaultsLoad();
   readonly #callers: NemesisClient[] = [];
 
   constructor(ports: readonly number[]) {
@@ -76,6 +81,7 @@ export class UpgradeLoads implements AsyncDisposable {
   async runStage(): Promise<void> {
     const counts = (): number[] => [
       this.#plain.count('write strict answered'),
+      this.#plain.count('write sloppy answered'),
       this.#ordered.acknowledgedWrites,
       this.#queues.totals.pushed + this.#queues.totals.taken,
     ];
@@ -84,8 +90,24 @@ export class UpgradeLoads implements AsyncDisposable {
     await until('enough writes are acknowledged', TIMEOUT_MS, isEnough);
   }
 
+  /** Adds clients to a node that has been upgraded, and waits until the upgraded nodes have served each kind of call. */
+  async runOnUpgraded(port: number): Promise<void> {
+    const counts = (): number[] => Object.values(this.#newDefaults.counts);
+    const wanted = counts().map((count) => count + CALLS_PER_STAGE);
+    this.#newDefaults.add(port);
+    await until('the upgraded nodes serve calls on several keys', TIMEOUT_MS, () => {
+      assert.deepEqual(this.#newDefaults.violations.slice(0, 10), []);
+      return counts().every((count, at) => count >= (wanted[at] ?? 0));
+    });
+  }
+
   async stop(): Promise<void> {
-    await Promise.all([this.#plain.finish(), this.#ordered.finish(), this.#queues.finish()]);
+    await Promise.all([
+      this.#plain.finish(),
+      this.#ordered.finish(),
+      this.#queues.finish(),
+      this.#newDefaults.finish(),
+    ]);
   }
 
   /** Reads every key, and checks all results that the clients have observed. */
@@ -94,7 +116,13 @@ export class UpgradeLoads implements AsyncDisposable {
     await checkAllKeys(this.#ports, plain);
     const disorders = await checkLinearizability(ordered.histories, this.#caller(true));
     const jobs = await this.#queues.judge(this.#caller(true));
-    const wrong = [...plain.violations.filter(isForbiddenAnomaly), ...plain.complaints, ...disorders, ...jobs];
+    const wrong = [
+      ...plain.violations.filter(isForbiddenAnomaly),
+      ...plain.complaints,
+      ...disorders,
+      ...jobs,
+      ...this.#newDefaults.violations,
+    ];
     assert.deepEqual(wrong.slice(0, 10), [], `TORC_SEED=${SEED}`);
     for (const name of ['INCR', 'GETDEL', 'MULTI']) assert.ok((ordered.answered.get(name) ?? 0) >= 50, name);
     assert.ok(plain.expiring >= 50, `only ${plain.expiring} values with an expiry were written`);
@@ -185,6 +213,21 @@ async function assertOtherCommands(ring: TorcRing): Promise<void> {
   });
 }
 
+/** An upgraded node forwards the level `sloppy` to leaders of either release, and lists the clients of all members. */
+async function assertNewCommands(ring: TorcRing, { port }: TorcProcess): Promise<void> {
+  await until(`the node on port ${port} serves the new defaults`, TIMEOUT_MS, async () => {
+    using client = await RawRespClient.connect(port);
+    const keys = Array.from({ length: 12 }, () => `sloppy${randomInt(2 ** 32)}`);
+    const lines = ['CLIENT LIST', 'TORC.LEVEL READ sloppy WRITE sloppy', ...keys.map((key) => `INCR ${key}`)];
+    const texts: string[] = [];
+    for (const line of lines) texts.push(replyToText(await client.command(...line.split(' '))));
+    if (texts.some((text) => /^(UNAVAILABLE|UNKNOWN|TIMEOUT) /.test(text))) return undefined;
+    const [clients = '', levels, ...counts] = texts;
+    assert.deepEqual([levels, counts], ['[read, sloppy, write, sloppy]', keys.map(() => '1')]);
+    return new Set(clients.match(/ node=\S+/g)).size === ring.nodes.length || undefined;
+  });
+}
+
 /** Loads a library through each node. All nodes must be able to call these, and those of the earlier stages. */
 async function assertFunctions(ring: TorcRing, loaded: string[]): Promise<void> {
   const untilReply = async (port: number, expected: string, ...command: string[]): Promise<void> => {
@@ -225,7 +268,13 @@ export function testRollingUpgrade(upgrade: RollingUpgrade): void {
       await waitUntilJoined(node);
       assert.equal(await isUpgraded(node), true);
       if (node !== ring.nodes.at(-1)) await assertEveryNodeReachesEveryLeader(ring);
-      await Promise.all([loads.runStage(), assertOtherCommands(ring), assertFunctions(ring, libraries)]);
+      await Promise.all([
+        loads.runStage(),
+        loads.runOnUpgraded(node.port),
+        assertNewCommands(ring, node),
+        assertOtherCommands(ring),
+        assertFunctions(ring, libraries),
+      ]);
     }
 
     await loads.stop();

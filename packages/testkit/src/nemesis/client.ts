@@ -107,10 +107,13 @@ export class NemesisClient implements TransactionClient, Disposable {
     } catch {
       return undefined;
     }
-    const level = this.isStrict ? 'strict' : 'sloppy';
-    this.via = `:${port} ${level}`;
-    const reply = await answerOf(connection, [['TORC.LEVEL', 'READ', level, 'WRITE', level]], REPLY_TIMEOUT_MS);
-    if (Array.isArray(reply)) return (this.#connection = connection);
+    // On release 0.6, `quorum` is the level that may run without a majority.
+    for (const level of this.isStrict ? ['strict'] : ['sloppy', 'quorum']) {
+      this.via = `:${port} ${level}`;
+      const reply = await answerOf(connection, [['TORC.LEVEL', 'READ', level, 'WRITE', level]], REPLY_TIMEOUT_MS);
+      if (Array.isArray(reply)) return (this.#connection = connection);
+      if (!(reply instanceof ErrorReply && reply.message.startsWith('ERR '))) break;
+    }
     connection.socket.destroy();
     return undefined;
   }
