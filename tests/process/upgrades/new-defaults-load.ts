@@ -37,8 +37,9 @@ export class NewDefaultsLoad {
 
   async #loop(port: number, step: (client: RawRespClient, round: number) => Promise<void>): Promise<void> {
     using client = await RawRespClient.connect(port);
-    for (let round = 0; this.#isRunning; round += 1) {
-      await step(client, round);
+    let round = 0;
+    while (this.#isRunning) {
+      await step(client, round++);
       await sleep(THINK_MS);
     }
   }

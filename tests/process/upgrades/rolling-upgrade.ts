@@ -90,7 +90,9 @@ export class UpgradeLoads implements AsyncDisposable {
     await until('enough writes are acknowledged', TIMEOUT_MS, isEnough);
   }
 
-  /** Adds clients to a node that has been upgraded, and waits until the upgraded nodes have served each kind of call. */
+  /**
+   * Adds clients to a node that has been upgraded, and waits until the upgraded nodes have served each kind of call.
+   */
   async runOnUpgraded(port: number): Promise<void> {
     const counts = (): number[] => Object.values(this.#newDefaults.counts);
     const wanted = counts().map((count) => count + CALLS_PER_STAGE);

@@ -94,7 +94,7 @@ test('in a sharded database, the keys of a hash tag and of a slot come from one 
   const { ring, leader, follower } = await start({ unsharded: [] }, '{t}');
   const ask = ring.pipeline(follower);
   const stop = keepRenaming(ring, leader, '{t}');
-  const [slot] = await ask('CLUSTER KEYSLOT t');
+  const [slot] = (await ask('CLUSTER KEYSLOT t')) as [number];
   for (const line of ['KEYS {t}:*', `CLUSTER GETKEYSINSLOT ${slot} 99999`]) assertEachKeyOnce((await ask(line))[0]);
   stop();
 });

@@ -1,4 +1,6 @@
-/** The connections of a backup, restore or export: to the node that the user named, and directly to leaders if possible. */
+/**
+ * The connections of a backup, restore or export: to the node that the user named, and directly to leaders if possible.
+ */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/connection/pipeline';
 import { formatHostPort } from '@torc/client/connection/redis-url';

@@ -10,7 +10,12 @@ import { backupPartitionName } from '@torc/server/backup/backup-partition';
 import { HASH_RING_POSITION_COUNT } from '@torc/server/backup/digest-list';
 import type { ExportBatchReply, ExportItem } from '@torc/wire/export-batch';
 import type { NodeEndpoint } from '../ask-node.ts';
-import { NeedsJointSnapshot, PartitionChangedError, TransientBackupError } from '../backup/backup-error.ts';
+import {
+  BackupError,
+  NeedsJointSnapshot,
+  PartitionChangedError,
+  TransientBackupError,
+} from '../backup/backup-error.ts';
 import { coversKeyRangeExactly } from '../backup/coverage.ts';
 import { withJointSnapshot } from '../backup/joint-snapshot.ts';
 import { NodeConnections } from '../backup/node-connections.ts';
@@ -18,6 +23,8 @@ import { retry, RETRY_POLICIES } from '../retry.ts';
 
 /** The number of passes that may fail after they have read keys. The manual states it. */
 const MAX_PASSES = 5;
+
+const OLDER_MEMBER = 'a member runs an older release, which cannot export a snapshot: finish the upgrade first';
 
 export interface KeyReadOptions {
   readonly databases: readonly number[];
@@ -64,6 +71,8 @@ export class ExportSource {
       try {
         await this.#readAll(isRetry ? await this.#newPlan() : this.#firstPlan, options, add);
       } catch (error) {
+        if (error instanceof BackupError && error.message.includes('ERR unknown command'))
+          throw new BackupError(OLDER_MEMBER);
         if (!isTransient(error) || !hasItems) throw error;
         [failedPasses, hasItems] = [failedPasses + 1, false];
         if (failedPasses < MAX_PASSES) await sink.restart(error.message);

@@ -47,8 +47,8 @@ const STEP_BYTES: number = 64 * 1024;
  * Writes the items from number `first` on, until `out` has more than `sizeBytes`. Returns the number of the next item,
  * or `undefined` if there is none.
  *
- * If `first` is 0, the item that exceeds the size is taken back. A client may read the first parts of many keys at once,
- * so their size must not depend on that of an element. Item 0 is a header, which always fits.
+ * If `first` is 0, the item that exceeds the size is taken back. A client may read the first parts of many keys at
+ * once, so their size must not depend on that of an element. Item 0 is a header, which always fits.
  */
 export function* writeRdbUpToSizeLimit(
   sections: Iterable<RdbValueSection>,

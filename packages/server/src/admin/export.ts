@@ -7,7 +7,6 @@ import type { Level } from '@torc/base/consistency-level';
 import type { AclUserWithRights, KeyFilter } from '@torc/commands/acl/rights';
 import { KEY_READ_PERMISSION } from '@torc/commands/acl/user';
 import { argText, type CommandArgs, SYNTAX_ERROR } from '@torc/commands/args';
-import type { Call } from '@torc/commands/call';
 import { ExportReader } from '@torc/commands/dump/export-reader';
 import { CommandAborted } from '@torc/commands/errors';
 import { renderError } from '@torc/commands/render';
@@ -139,7 +138,7 @@ function readerOf(call: ServerCommandCall, command: string, listArg: number): Re
   if (list === undefined || args.count !== listArg + 1 + Number(keepsFieldExpiries))
     throw new CommandAborted(SYNTAX_ERROR);
   if (!list.every((db) => node.buckets.some((one) => one.db === db))) throw new CommandAborted(BAD_POSITION);
-  const account = scriptAclAccountOf(call as Call);
+  const account = scriptAclAccountOf(call);
   const databases = new Map(list.map((db) => [db, account && keysReadBy(account, command, db)]));
   return ({ share, snapshot }) =>
     new ExportReader(node, server.clock, snapshot, { databases, keepsFieldExpiries }).batches(share);

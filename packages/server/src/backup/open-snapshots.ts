@@ -1,6 +1,6 @@
 /**
- * The snapshots that backups and exports are reading. A snapshot pins tables and memtables, and its client may be connected to
- * another member, so it is freed on request, or when it has been idle for too long.
+ * The snapshots that backups and exports are reading. A snapshot pins tables and memtables, and its client may be
+ * connected to another member, so it is freed on request, or when it has been idle for too long.
  */
 import { BufferPool } from '@torc/base/buffer-pool';
 import type { Clock, Timer } from '@torc/base/ports/clock';
