@@ -1,4 +1,6 @@
-/** Tests commands that are split by partition: each leader gets its own keys, and the client gets one combined reply. */
+/**
+ * Tests commands that are split by partition: each leader gets its own keys, and the client gets one combined reply.
+ */
 import assert from 'node:assert/strict';
 import { after, before, beforeEach, describe, test } from 'node:test';
 import { ringPositionOf } from '@torc/base/position';

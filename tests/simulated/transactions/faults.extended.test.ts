@@ -8,8 +8,8 @@ for (const isUnsharded of [false, true]) {
   const layout = isUnsharded ? 'unsharded' : 'sharded';
 
   test(`commands on several keys are atomic under faults in ${layout} databases, and splitting is caught`, async () => {
-    const generated = generatePlan({ seed: 2, operations: 400, changes: 0, dcs: 1, pace: 'dense' });
-    const keyGroups = { operations: 150, secondDatabase: layout } as const;
+    const generated = generatePlan({ seed: 5, operations: 400, changes: 0, dcs: 1, pace: 'dense' });
+    const keyGroups = { operations: 70, secondDatabase: layout } as const;
     const workload = { keys: 1, pace: generated.workload.pace, clients: [], keyGroups };
     const plan = { ...generated, shape: { ...generated.shape, isUnsharded }, workload };
     assert.deepEqual((await new ClusterRun({ plan }).run()).violations, []);

@@ -55,6 +55,9 @@ const NO_PAGES: WantedPages = { collectionBytes: 0 };
 /** The approximate size of a record's metadata. */
 const RECORD_BYTES = 64;
 
+/** The primary's work for one key in one phase, as a size for `warnOfStall`. */
+const STALL_BYTES_PER_KEY = 256;
+
 interface Missing {
   readonly keys: Set<string>;
   /** A key whose omitted value is needed. */
@@ -224,13 +227,20 @@ export class AcquiredRecords implements WriteSetSource {
       const slots = [...wanted.keys()];
       for (const [slot, { keys }] of wanted) this.#deps.admitKeys(slot, keys);
       this.#deps.reserve([...wanted.values()].reduce((sum, one) => sum + maxResponseBytes(one), this.sizeBytes));
+      this.warnOfStall();
       const grants = await this.transaction.acquire(wanted);
+      this.warnOfStall();
       for (const [at, granted] of grants.entries()) this.#add(slots[at] as SlotId, granted);
       this.#deps.reserve(this.sizeBytes);
     }
     for (const { missed } of this.#missingPages) missed.clear();
     this.#missingPages.clear();
     this.#isAcquiringGuesses = false;
+  }
+
+  /** Call before the steps or responses of a phase are handled, which happens in one turn for all keys. */
+  warnOfStall(): void {
+    this.#node.recordStore.warnOfStall(this.#keyCount * STALL_BYTES_PER_KEY);
   }
 
   #nextRound(pageFetch: PageFetch): Map<SlotId, Wanted> {

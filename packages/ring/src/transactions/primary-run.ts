@@ -404,6 +404,7 @@ export class PrimaryRun {
       throw TRANSACTION_ABORTED;
     }
     this.#requireOwnLock(transaction);
+    records.warnOfStall();
     let writtenBytes = 0;
     for (const slot of writtenSlots) {
       // A collection's pages are outside its key's slot if the database was unsharded after the transaction began.
@@ -414,6 +415,7 @@ export class PrimaryRun {
     }
     this.#isLarge ||= writtenBytes > LARGE_BYTES;
     await transaction.prepare((slot) => effects.changesIn(slot), records.needsRoom);
+    records.warnOfStall();
     const record = this.#commit(records, effects, reply);
     if (record === undefined) return this.#end('elsewhere');
     counts.committed += 1;

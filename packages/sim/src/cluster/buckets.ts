@@ -14,9 +14,7 @@ export const CUSTOM_REPLICA_COUNT_DB = 2;
 export const SECOND_TRANSACTION_DB = 9;
 /** The database that is flushed again and again. */
 export const FLUSHED_DB = 10;
-/**
- * The second database of key groups. If both are unsharded, 11 and 0 have different leaders in rings of any usual size.
- */
+/** The second database of key groups. */
 export const KEY_GROUP_DB = 11;
 
 /** Returns the number of the eviction workload's cache database. The next number is its database without a policy. */
