@@ -52,7 +52,7 @@ test('on the default ring, no read sees half of a MULTI of SETs in four database
 });
 
 test('in a sharded database, no MGET sees half of an MSET', async () => {
-  const keys = [...'abcdefgh'];
+  const keys = 'a b c d e f g h'.split(' ');
   const writeOf = (n: number) => [`MSET ${keys.map((key) => `${key} ${n}`).join(' ')}`];
   assertWhole(await readsBeside(await SimRing.start(SHARDED), writeOf, [`MGET ${keys.join(' ')}`]));
 });

@@ -517,7 +517,7 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
     const oversized = Object.entries({ a: '3', ['k'.repeat(65 * 1024)]: 'v' });
     await assert.rejects(store.putMany(oversized), { code: 'invalid' });
     const large = Buffer.alloc(13 * 1024 * 1024);
-    const tooMany = store.putMany([...'abcd'].map((key) => [key, large]));
+    const tooMany = store.putMany(['a', 'b', 'c', 'd'].map((key) => [key, large]));
     await assert.rejects(tooMany, { code: 'invalid', message: /use several calls; nothing was written/ });
     assert.deepEqual(await view.getMany(['a', 'b']), [1, 2]);
     await assert.rejects(store.putMany(oversized, { level: 'sloppy' }), { code: 'unknown', message: /written 1 of 2/ });
