@@ -16,8 +16,11 @@ export interface BudgetFlags {
 /** The bits of `STATE_MAXMEMORY_FLAGS_GIVEN`. */
 const GIVEN = { maxBytes: 1, policy: 2, isRecorded: 4 };
 
-/** Returns the settings that this start changes. A setting whose flag is not given keeps its value. */
-export function changedBudgetFlags(flags: BudgetFlags, engine: Pick<Engine, 'state'>): BudgetFlags {
+/**
+ * Returns the settings that this start changes. Removing a flag restores the default, unless the `current` setting has
+ * been changed in the meantime.
+ */
+export function changedBudgetFlags(flags: BudgetFlags, current: Budget, engine: Pick<Engine, 'state'>): BudgetFlags {
   const recorded: Budget = {
     maxBytes: engine.state(STATE_MAXMEMORY_FLAG),
     policy: EVICTION_POLICIES[engine.state(STATE_MAXMEMORY_POLICY_FLAG)] ?? NO_BUDGET.policy,
@@ -26,7 +29,9 @@ export function changedBudgetFlags(flags: BudgetFlags, engine: Pick<Engine, 'sta
   const givenBits = engine.state(STATE_MAXMEMORY_FLAGS_GIVEN) || givenBitsOf(flags);
   const changed = <Name extends keyof Budget>(name: Name): BudgetFlags[Name] => {
     const [flag, last]: BudgetFlags[Name][] = [flags[name], recorded[name]];
-    const wasGiven = last !== NO_BUDGET[name] || (givenBits & GIVEN[name]) !== 0;
+    const wasDefault = last === NO_BUDGET[name];
+    if (flag === undefined) return !wasDefault && current[name] === last ? NO_BUDGET[name] : undefined;
+    const wasGiven = !wasDefault || (givenBits & GIVEN[name]) !== 0;
     return wasGiven && flag === last ? undefined : flag;
   };
   return { maxBytes: changed('maxBytes'), policy: changed('policy') };

@@ -3,7 +3,7 @@
  * eviction horizons. On a ring, the members merge their settings (`documents/shared-document-exchange.ts`).
  *
  * 1. The latest change of a setting wins. A command-line flag counts as a change only if it differs from the flag of
- *    the previous start, so a restart does not undo CONFIG SET. A setting that a change does not name keeps its value.
+ *    the previous start, so a restart does not undo CONFIG SET. A setting that a command does not name keeps its value.
  * 2. The flags of a new data directory apply only if it creates a store or a ring. They get a timestamp that loses
  *    against every change, and against the flags of a founder that started earlier.
  */
@@ -98,7 +98,7 @@ export class EvictionSettings {
   /** Applies the flags that differ from those of the last start. */
   async applyFlags(flags: BudgetFlags, engine: Pick<Engine, 'state' | 'setStates' | 'recovery'>): Promise<void> {
     if (engine.recovery.fresh) await this.applyInitialFlags(flags);
-    else await this.change(changedBudgetFlags(flags, engine));
+    else await this.change(changedBudgetFlags(flags, this.maxmemory, engine));
     recordBudgetFlags(flags, engine);
   }
 

@@ -44,14 +44,9 @@ test('a flag overrides CONFIG SET only when it changes', async () => {
   assert.equal((await directory.start({ maxBytes: 300 })).maxmemory.maxBytes, 300);
 });
 
-test('a start with fewer flags keeps the other settings', async () => {
+test('removing a flag undoes its own value, but not a later CONFIG SET', async () => {
   const directory = new Directory();
-  await directory.start({ maxBytes: 100, policy: 'volatile-ttl' });
-  assert.deepEqual((await directory.start({ maxBytes: 200 })).maxmemory, { maxBytes: 200, policy: 'volatile-ttl' });
-  assert.deepEqual((await directory.start({ policy: 'noeviction' })).maxmemory, {
-    maxBytes: 200,
-    policy: 'noeviction',
-  });
+  await scheduler.settle((await directory.start({ maxBytes: 100, policy: 'allkeys-lru' })).change({ maxBytes: 200 }));
   assert.deepEqual((await directory.start({})).maxmemory, { maxBytes: 200, policy: 'noeviction' });
 });
 

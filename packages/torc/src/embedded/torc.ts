@@ -40,8 +40,8 @@ export interface OpenOptions {
   /** The size at which a memtable is flushed to disk, in bytes. Default: 64 MiB, or less in a small container. */
   readonly memtableBytes?: number;
   /**
-   * Limit on the live data on disk, in bytes, or 0 for none. It is stored in the directory, as is
-   * `maxmemoryPolicy`, and an `open` that omits one of them keeps its value. Default: 0.
+   * Limit on the live data on disk, in bytes, or 0 for none. It is stored in the directory together with
+   * `maxmemoryPolicy`, and an `open` with neither option keeps both. Default: 0.
    */
   readonly maxmemoryBytes?: number;
   /** Which keys are evicted at that limit. With `noeviction`, writes fail instead. Default: `noeviction`. */
