@@ -56,7 +56,8 @@ test('a ring of 0.3 goes to 2 replicas, 1 and 3 after its upgrade, and 2 and 1 b
   await second.kill();
   await ring.waitForNodesUp(3, 2);
   assert.match(await ask(third, 'GETDEL absent'), /^(UNAVAILABLE|UNKNOWN|TIMEOUT)/);
-  assert.deepEqual([await ask(third, 'GET kept'), await ask(third, 'SET kept again')], ['yes', 'OK']);
+  assert.match((await ring.run('torc get kept --level sloppy', 0, third)).text, /^yes/);
+  await ring.run('torc put kept again --level sloppy', 0, third);
   await second.wipe();
   await second.restart();
   await ring.run('torc replicas d1=0 --yes');

@@ -5,6 +5,7 @@ import { asciiJsonOf } from '@torc/base/json-text';
 import { withTlsPortsIfClientUsesTls } from '@torc/commands/admin/cluster/client-addresses';
 import type { AdminRingAccess } from '@torc/commands/admin/admin-ring';
 import type { AdminCommandServices } from '@torc/commands/admin/admin-server';
+import { DEFAULT_CROSS_SLOT_TRANSACTION_MODE } from '@torc/commands/ring-access';
 import type { TorcNode } from '@torc/node/node';
 import { finishedRestoreOf, unfinishedRestoreOf } from '../backup/unfinished-restore.ts';
 import { totalBytesOf } from '../directory/disk-space.ts';
@@ -89,15 +90,16 @@ export function nodeStatusOf(
     }
   }
   const changes = host.ring.growth.list().filter(({ endedMs }) => endedMs === null);
-  return { ...status, flags: sharedFlagsOf(node, info), places, ring, ...(changes.length > 0 && { changes }) };
+  return { ...status, flags: sharedFlagsOf(node, info, host), places, ring, ...(changes.length > 0 && { changes }) };
 }
 
-function sharedFlagsOf(node: TorcNode, info: ServerInfo): Record<string, string> {
+function sharedFlagsOf(node: TorcNode, info: ServerInfo, host: AdminRingAccess): Record<string, string> {
   const { levels, limits } = node;
   const nameOf = (level: Level): string => (typeof level === 'number' && COUNT_NAMES[level - 1]) || String(level);
   return {
     'read-level': nameOf(levels.ofNode.read),
     'write-level': nameOf(levels.ofNode.write),
+    'multi-over-slots': host.multiOverSlots ?? DEFAULT_CROSS_SLOT_TRANSACTION_MODE,
     'sync-every': info.sync === 'always' ? '0' : 'above 0',
     'max-value-bytes': String(limits.valueBytes),
   };
