@@ -127,15 +127,24 @@ test('KEYS starts again at the next leader, and a restricted user gets only its 
   assert.equal((keys as string[]).length, RENAMED_KEYS);
 });
 
-test('a snapshot that its reader has left is freed, and does not delay a stop', async (t) => {
+test('a snapshot is freed when its reader stops early or falls silent, and does not delay a stop', async (t) => {
   const { ring, leader, follower } = await start({ limits: { ...DEFAULT_LIMITS, listedKeys: 10 } });
   const openSnapshots = watchSnapshots(t);
   assert.match(String((await ring.pipeline(follower)('KEYS *'))[0]), /^-ERR more than 10 keys/);
+  await ring.world.pass(50);
+  assert.equal(openSnapshots(), 0);
+
+  const request = { bucket: 0, level: 'quorum', pattern: Buffer.from('*'), inNameOrder: false, closes: false } as const;
+  const abandon = (): Promise<unknown> => {
+    const deadlineMs = ring.sim(follower).clock.monotonicMs() + 1000;
+    return ring.world.settle(ring.node(follower).snapshots.page({ ...request, token: 0, deadlineMs }));
+  };
+  await abandon();
   await ring.world.pass(1000);
   assert.equal(openSnapshots(), 1);
   await ring.world.pass(6000);
   assert.equal(openSnapshots(), 0);
-  await ring.pipeline(follower)('KEYS *');
+  await abandon();
   const beganMs = ring.world.scheduler.nowMs();
   await ring.stopNode(leader);
   assert.ok(ring.world.scheduler.nowMs() - beganMs < 3000);

@@ -2,6 +2,7 @@
 import { asciiBytes } from '@torc/base/bytes';
 import type { Level, RejectedOutcome, RingApi } from '@torc/control/ring-api';
 import { firstCursorAtRingPosition } from '@torc/ring/scan/cursor';
+import { runInBackground } from '@torc/storage/background-errors';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call, ServicesForCommands } from '../call.ts';
 import { renderRejectedRequest, type ReplyRenderer } from '../render.ts';
@@ -112,6 +113,7 @@ export async function collectRingSnapshot(
 ): Promise<RejectedOutcome | undefined> {
   const { db, node } = call;
   const { ring } = ringHost;
+  const { clock } = call.server;
   const { from = 0, to = MAX_RING_POSITION, pattern = ANY_KEY, inNameOrder = false } = scope;
   const fitsMessage = pattern.length <= node.limits.keyBytes;
   const request = {
@@ -125,14 +127,20 @@ export async function collectRingSnapshot(
   };
   const endMs = ring.monotonicMs() + MAX_WALK_MS;
   let token = 0;
-  do {
-    const page = interruptionOfWalk(call, ring, endMs) ?? (await ring.snapshotPage({ ...request, token }));
-    if ('outcome' in page) return page;
-    if (page.isFirst) collector.reset();
-    if (page.keys.some((key) => collector.add(key, 0, key.length))) return undefined;
-    token = page.next;
-  } while (token !== 0);
-  return undefined;
+  try {
+    do {
+      const page =
+        interruptionOfWalk(call, ring, endMs) ?? (await ring.snapshotPage({ ...request, token, closes: false }));
+      if ('outcome' in page) return page;
+      token = page.next;
+      if (page.isFirst) collector.reset();
+      if (page.keys.some((key) => collector.add(key, 0, key.length))) break;
+    } while (token !== 0);
+    return undefined;
+  } finally {
+    // The source would otherwise keep the snapshot until it has been idle for some time.
+    if (token !== 0) void runInBackground(clock, ring.snapshotPage({ ...request, token, closes: true }));
+  }
 }
 
 export const PAGE_KEYS = 1024;

@@ -29,8 +29,11 @@ const SEVERAL_PARTITIONS = refusalReply('no-index', 'the keys are in several par
 const TOO_MANY = refusalReply('rebuilding', 'too many commands are listing keys: try again');
 const HAS_INTENT = refusalReply('too-busy', 'a key is locked by a command across slots whose outcome is in doubt');
 
-export type SnapshotPageRequest = PositionsToRead & Pick<SnapshotRequest, 'inNameOrder' | 'pattern' | 'token'>;
+export type SnapshotPageRequest = PositionsToRead &
+  Pick<SnapshotRequest, 'closes' | 'inNameOrder' | 'pattern' | 'token'>;
 export type SnapshotPage = Pick<ListSnapshotReply, 'isFirst' | 'keys' | 'next'>;
+
+const NO_KEYS: SnapshotPage = { isFirst: true, keys: [], next: 0 };
 
 type RingSnapshotsDeps = PageDeps & PickNodeDependencies<'random'>;
 
@@ -52,20 +55,24 @@ export class RingSnapshots {
    * release, or if it lacks the key index for name order.
    */
   async page(request: SnapshotPageRequest): Promise<SnapshotPage | RejectedOutcome> {
-    const { inNameOrder, pattern, token } = request;
+    const { closes, inNameOrder, pattern, token } = request;
     const awaitsIntents = request.level !== 'sloppy';
     const read = { ...request, minProtocol: MIN_PROTOCOL, maxWaitMs: MAX_WAIT_MS };
     const replies = await this.#sources.askAll(read, (share) => {
-      return { kind: 'list-snapshot', ...share, inNameOrder, pattern, token, awaitsIntents };
+      return { kind: 'list-snapshot', ...share, inNameOrder, pattern, token, awaitsIntents, closes };
     });
     if ('outcome' in replies) return replies;
     if (replies.length > 1) return { outcome: 'rejected', code: 'unsupported', text: SEVERAL_PARTITIONS.text };
-    return (replies[0] as ListSnapshotReply | undefined) ?? { isFirst: true, keys: [], next: 0 };
+    return (replies[0] as ListSnapshotReply | undefined) ?? NO_KEYS;
   }
 
   async #serve(ask: SnapshotRequest, deadlineMs: number): Promise<ReplyBody> {
     const earlier = this.#waiting.get(ask.token)?.listing;
     this.#waiting.delete(ask.token);
+    if (ask.closes) {
+      earlier?.close();
+      return { kind: 'listed-snapshot', ...NO_KEYS };
+    }
     const listing = earlier ?? (await this.#open(ask));
     if (!(listing instanceof SnapshotListing)) return listing;
     const page = await listing.takePage(deadlineMs);

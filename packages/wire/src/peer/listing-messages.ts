@@ -96,6 +96,8 @@ export interface ListSnapshotRequest extends PositionsRequest {
   readonly inNameOrder: boolean;
   /** Whether a leader takes the snapshot only after the partition's intents have been resolved. */
   readonly awaitsIntents: boolean;
+  /** Whether the receiver only frees the token's snapshot, and replies with an empty last page. */
+  readonly closes: boolean;
 }
 
 export interface ListSnapshotReply extends Reply {

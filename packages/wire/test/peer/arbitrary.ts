@@ -136,6 +136,7 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
     pattern: bytes,
     inNameOrder: fc.boolean(),
     awaitsIntents: fc.boolean(),
+    closes: fc.boolean(),
   }),
   'listed-snapshot': fields({
     kind: only('listed-snapshot'),

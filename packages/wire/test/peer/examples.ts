@@ -91,6 +91,7 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     pattern: asciiBytes('b*'),
     inNameOrder: false,
     awaitsIntents: true,
+    closes: false,
   },
   'listed-snapshot': { kind: 'listed-snapshot', ...reply, isFirst: true, next: 300, keys: [asciiBytes('b')] },
   'edit-feed': { kind: 'edit-feed', ...request, ...firstGroup, action: 'start', keepSeconds: 60 },
