@@ -131,6 +131,14 @@ test('--may-shard applies when three nodes join a ring of one at the same time',
   assert.equal(await ask(ring.node('n4'), 'GET', 'greeting'), 'hello');
 });
 
+test("a new node's --may-shard adds nothing to the plan that converts a standalone node", LIMIT, async () => {
+  await using ring = new TorcRing();
+  await ring.startStandalone();
+  const { port } = await ring.standby('n2', '--may-shard', '0');
+  await ring.run(`torc add 127.0.0.1:${port} --replicas 1 --yes`);
+  assert.equal(await unshardedOf(ring), '0-15');
+});
+
 test('torc add shards the databases of a standalone node as part of the addition', LIMIT, async () => {
   await using ring = new TorcRing();
   await ask(await ring.startStandalone(), 'SET', 'greeting', 'hello');

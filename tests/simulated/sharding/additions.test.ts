@@ -135,7 +135,7 @@ test('the plan for fewer replicas than members says that database 0 stays unshar
   assert.match(warnings.join(), /database 0 stays unsharded/);
 });
 
-test('a request that growth made under release 0.6 waits for an operator', async () => {
+test('a request that growth made under release 0.6 waits for an operator, and delays no other', async () => {
   const { world, api, databases, settled } = await startRing();
   await world.settle(
     api.edit((now) => {
@@ -146,8 +146,10 @@ test('a request that growth made under release 0.6 waits for an operator', async
   await world.pass(3000);
   const [status] = await world.settle(databases.list());
   assert.match(status?.change?.obstacle ?? '', /an earlier release made this request by itself/);
+  await world.settle(databases.setLayout([1], 'sharded'));
+  await world.until(() => unshardedDatabases(world.topology).join() === '0', { stepMs: 200 });
   await world.settle(databases.setLayout([0], 'sharded'));
-  assert.deepEqual(await settled(), [1]);
+  assert.deepEqual(await settled(), []);
 });
 
 test('with a member of the previous release, an addition that would shard is refused', async () => {

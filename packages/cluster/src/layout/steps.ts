@@ -44,7 +44,7 @@ import {
   TopologyError,
   UNSHARDED_PLACEMENT_CLASS,
 } from '../topology/topology.ts';
-import { withoutGrowthLabel } from './growth-label.ts';
+import { isShardingRequestedByGrowth, withoutGrowthLabel } from './growth-label.ts';
 import { withUnshardedPlacementClass } from './unsharded-class.ts';
 
 const MAX_EMPTY_ATTEMPTS = 3;
@@ -105,7 +105,9 @@ export function withShardingLayoutChangeRequests(
 export function activeShardingLayoutChangeRequest(topology: Topology): ShardingLayoutChangeRequest | undefined {
   const requests = shardingLayoutChangeRequestsOf(topology);
   return (
-    requests.find(({ db }) => placementClassOfDatabase(topology, db) === SHARDING_LAYOUT_STAGING_CLASS) ?? requests[0]
+    requests.find(({ db }) => placementClassOfDatabase(topology, db) === SHARDING_LAYOUT_STAGING_CLASS) ??
+    requests.find(({ db }) => !isShardingRequestedByGrowth(topology, db)) ??
+    requests[0]
   );
 }
 

@@ -12,10 +12,10 @@ import { type ManagedNode, type NodeProvider, ProviderError } from '@torc/contro
 import { liveHolderPid } from '../directory/lock-holder.ts';
 import { errorCodeOf } from '../process/error-code.ts';
 import { childEnvironment } from '../process/child-environment.ts';
+import { OWNER_ONLY_DIRECTORY_MODE } from '../process/file-access.ts';
 
 const STOP_MS = 20_000;
 const POLL_MS = 50;
-import { OWNER_ONLY_DIRECTORY_MODE } from '../process/file-access.ts';
 
 export interface LocalProcessSettings {
   readonly kind: 'process';

@@ -162,7 +162,9 @@ export class RingMembershipHandler implements MembershipChangeHandler {
     const refusal = this.#refusalIfIncompatible(joiners) ?? this.#addressConflict(members);
     if (refusal !== undefined) return refusal;
     if (order.kind === 'replace') return { request, options: this.#joinOptions(joiners, order.node) };
-    const sharding = { shards: order.pins?.sharded, forcesSharding: order.forcesSharding };
+    const shards = order.pins?.sharded;
+    // An operator's list is complete, so the new nodes' permissions add nothing to it.
+    const sharding = shards && { shards, mayShard: [], forcesSharding: order.forcesSharding };
     return { request, options: { ...this.#joinOptions(joiners), ...sharding } };
   }
 
