@@ -1,4 +1,4 @@
-/** Runs `torc export` while keys are being renamed, on a standalone node and on the default ring. */
+/** Runs `torc export` while keys are being renamed, on a standalone node and on rings. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { sendCommandOrFail } from '@torc/testkit/clients/every-type';
@@ -10,15 +10,20 @@ import { assertExportsRenamedKeys } from './renamed-keys.ts';
 
 const OPTIONS = { skip: skipUnlessTorc, timeout: 120_000 };
 
-test('a standalone node exports each key that is being renamed, or moved to another database', OPTIONS, async () => {
+test('a standalone node exports each key once that is being moved to another database', OPTIONS, async () => {
   await using node = await TorcProcess.start();
-  await assertExportsRenamedKeys(node.port, ['RENAME', 'MOVE']);
+  await assertExportsRenamedKeys(node.port, ['MOVE']);
 });
 
-test('a default ring does, before and after its first command across databases', OPTIONS, async () => {
+test('a default ring exports each key once, before and after its first command across databases', OPTIONS, async () => {
   await using ring = await TorcRing.start({ flags: FEW_PARTITIONS });
   for (const port of ring.ports) await assertExportsRenamedKeys(port, ['RENAME']);
   await assertExportsRenamedKeys(ring.node(2).port, ['MOVE']);
+});
+
+test('a sharded ring exports each key once that is being renamed across slots', OPTIONS, async () => {
+  await using ring = await TorcRing.start({ layout: 'sharded', flags: FEW_PARTITIONS });
+  await assertExportsRenamedKeys(ring.node(1).port, ['RENAME']);
 });
 
 test("the manual's user exports its own keys, and the newest of several siblings", OPTIONS, async () => {

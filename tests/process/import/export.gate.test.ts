@@ -14,6 +14,7 @@ import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-process';
 import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { assertExportsRenamedKeys } from './renamed-keys.ts';
 
@@ -88,8 +89,9 @@ describe('torc export', { skip: skipUnlessTorc || redisServerMissing }, () => {
     assert.equal(await sendCommandOrFail(client, 'FCALL', 'f3', 0), 7);
   });
 
-  test('keys that are being renamed across slots are each exported once', async () => {
-    await assertExportsRenamedKeys(port, ['RENAME']);
+  test('keys that are being renamed are each exported once', async () => {
+    await using node = await TorcProcess.start();
+    await assertExportsRenamedKeys(node.port, ['RENAME']);
   });
 
   test('torc scan counts the keys of the whole ring, even if the nodes run with --key-scope node', async () => {

@@ -18,11 +18,13 @@ import {
 } from '../backup/backup-error.ts';
 import { coversKeyRangeExactly } from '../backup/coverage.ts';
 import { withJointSnapshot } from '../backup/joint-snapshot.ts';
-import { NodeConnections } from '../backup/node-connections.ts';
+import { NodeConnections, type Words } from '../backup/node-connections.ts';
 import { retry, RETRY_POLICIES } from '../retry.ts';
 
 /** The number of passes that may fail after they have read keys. The manual states it. */
 const MAX_PASSES = 5;
+
+const SHARES_AHEAD = 8;
 
 const OLDER_MEMBER = 'a member runs an older release, which cannot export a snapshot: finish the upgrade first';
 
@@ -35,6 +37,13 @@ export interface ExportSink {
   add(items: readonly ExportItem[]): Promise<void>;
   /** Discards all items so far. */
   restart(reason: string): Promise<void>;
+}
+
+interface Batch {
+  readonly items: ExportItem[];
+  readonly isLast: boolean;
+  /** The request for the batch. Repeating it keeps the snapshot alive. */
+  readonly words: Words;
 }
 
 export class ExportSource {
@@ -105,14 +114,47 @@ export class ExportSource {
       const pieces = shares.map((share) => ({ ...share, databases: wantedIn(share, options) }));
       if (!coversKeyRangeExactly(pieces, { databases, first: 0, last: HASH_RING_POSITION_COUNT - 1 }))
         throw new PartitionChangedError('the partitions do not cover the databases');
-      for (const db of databases.toSorted((a, b) => a - b)) {
-        for (const share of shares) if (wantedIn(share, options)[0] === db) await this.#readShare(share, options, add);
-      }
+      const ascending = databases.toSorted((a, b) => a - b);
+      await this.#readShares(
+        ascending.flatMap((db) => shares.filter((one) => wantedIn(one, options)[0] === db)),
+        options,
+        add,
+      );
     };
     await (plan.needsJointSnapshot === true ? withJointSnapshot(this.#link, readShares) : readShares(plan));
   }
 
-  async #readShare(share: BackupPlanPartition, options: KeyReadOptions, add: ExportSink['add']): Promise<void> {
+  /** A sharded ring has hundreds of shares, so the small ones are read ahead. */
+  async #readShares(
+    shares: readonly BackupPlanPartition[],
+    options: KeyReadOptions,
+    add: ExportSink['add'],
+  ): Promise<void> {
+    const ahead: Promise<ExportItem[] | undefined>[] = [];
+    for (const [index, share] of shares.entries()) {
+      for (const later of shares.slice(index + ahead.length, index + SHARES_AHEAD)) {
+        const reading = this.#readIfOneBatch(later, options);
+        // A failure is handled when it is the share's turn.
+        reading.catch(() => {});
+        ahead.push(reading);
+      }
+      const whole = await ahead.shift();
+      if (whole !== undefined) await add(whole);
+      else
+        for await (const { items, words } of this.#batchesOf(share, options))
+          await this.#link.keepAliveDuring(add(items), words, share);
+    }
+  }
+
+  /** A larger share is closed again, because its snapshot could expire before its turn. */
+  async #readIfOneBatch(share: BackupPlanPartition, options: KeyReadOptions): Promise<ExportItem[] | undefined> {
+    const batches = this.#batchesOf(share, options);
+    const { value } = await batches.next();
+    await batches.return();
+    return value?.isLast === true ? value.items : undefined;
+  }
+
+  async *#batchesOf(share: BackupPlanPartition, options: KeyReadOptions): AsyncGenerator<Batch, void, void> {
     const link = this.#link;
     const databases = wantedIn(share, options);
     const place = [String(databases[0]), String(share.first)];
@@ -128,8 +170,8 @@ export class ExportSource {
       for (let number = 0, hasMore = true; hasMore; number += 1) {
         const words = [link.command, 'READ', ...place, snapshot, String(number)];
         const [isLast, items] = (await link.read(share, words)) as ExportBatchReply;
-        await link.keepAliveDuring(add(items), words, share);
         hasMore = isLast === 0;
+        yield { items, isLast: !hasMore, words };
       }
     } finally {
       await link.releaseSnapshot(share, [link.command, 'CLOSE', ...place, snapshot]);
