@@ -47,7 +47,8 @@ export const FORMAT_UPGRADES: Readonly<Record<FormatName, FormatUpgrade>> = {
     isSupportedBy: allowsTransactions,
     isIn: allowsTransactions,
     addTo: withTransactions,
-    when: 'first-use',
+    // Any MSET or DEL may need it, and its first use may come while a member is down whose release is unknown.
+    when: (topology) => pendingShardingLayoutSwitchOf(topology) === undefined,
   },
   feeds: {
     minProtocol: 6,

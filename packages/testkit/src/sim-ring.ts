@@ -44,7 +44,7 @@ export type Pipeline = (...commands: readonly string[]) => Promise<PlainReply[]>
 export interface SimRingOptions
   extends Partial<Omit<ClusterShape, 'classes' | 'buckets' | 'hasGrowthLabel'>>,
     Partial<Omit<ClusterShape['classes'][number], 'name'>>,
-    Partial<Pick<SimCoverageAndFaultProbeOptions, 'always' | 'cruelty' | 'planted'>>,
+    Partial<Pick<SimCoverageAndFaultProbeOptions, 'always' | 'cruelty' | 'planted' | 'upgradesUnasked'>>,
     Pick<ClusterWorldOptions, 'engineScale' | 'hintPolicy' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'>,
     Pick<SimServerSettings, 'clientScope' | 'keyScope' | 'multiOverSlots' | 'sentinelMinority'>,
     Pick<NonNullable<MemberOverrides['membership']>, 'hasReports' | 'leaderPlacement'>,
@@ -123,7 +123,12 @@ export class SimRing {
     const random = new SimRandom(`story ${seed}`);
     this.#options = options;
     this.random = random.fork('story');
-    this.probe = new SimCoverageAndFaultProbe({ cruelty: 0, ...options, random: random.fork('probe') });
+    this.probe = new SimCoverageAndFaultProbe({
+      cruelty: 0,
+      upgradesUnasked: options.isStressed !== true,
+      ...options,
+      random: random.fork('probe'),
+    });
     this.world = new ClusterWorld({
       ...options,
       random,

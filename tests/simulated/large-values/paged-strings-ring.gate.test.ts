@@ -14,7 +14,7 @@ function fill(key: string, length: number): string {
 }
 
 async function start(options: SimRingOptions = {}) {
-  const ring = await SimRing.start({ startupMs: 10_000, ...options });
+  const ring = await SimRing.start({ startupMs: 10_000, upgradesUnasked: false, ...options });
   const leader = ring.leader('k') as string;
   const follower = MEMBERS.find((id) => id !== leader) as string;
   const ask = ring.pipeline(follower);
@@ -130,7 +130,7 @@ test('strings stay whole until the release of the last member is known', async (
 });
 
 test('a command does not wait long for a ring that cannot agree on the new format', async () => {
-  const ring = await SimRing.start({ nodes: 5, startupMs: 10_000 });
+  const ring = await SimRing.start({ nodes: 5, startupMs: 10_000, upgradesUnasked: false });
   const leader = ring.leader('k') as string;
   const follower = ring.replicas('k').find((id) => id !== leader) as string;
   const ask = ring.pipeline(follower);
@@ -147,7 +147,7 @@ test('many commands wait longer for the new format than one, because each would 
     [1, [200, 300]],
     [100, [600, 900]],
   ] as const) {
-    const ring = await SimRing.start({ nodes: 5, startupMs: 10_000 });
+    const ring = await SimRing.start({ nodes: 5, startupMs: 10_000, upgradesUnasked: false });
     const leader = ring.leader('k') as string;
     await ring.pipeline(leader)(fill('k', 100_000));
     ring.cutOff(leader, ring.replicas('k').find((id) => id !== leader) as string);

@@ -89,13 +89,24 @@ test("a ring's first bulk calls succeed while any one member fails", async () =>
     ['n2', 'n3'],
     ['n3', 'n1'],
   ] as const) {
-    const ring = await SimRing.start(SHARDED);
+    const ring = await SimRing.start({ ...SHARDED, upgradesUnasked: false });
     const pipeline = ring.pipeline(entry);
     ring.cutOff(failed);
     const replies: PlainReply[] = [];
     for (const call of BULK_CALLS) replies.push((await pipeline(...call)).at(-1) as PlainReply);
     assert.deepEqual(replies, BULK_REPLIES);
   }
+});
+
+test('bulk calls succeed after a restart of the ring without one member', async () => {
+  const ring = await SimRing.start(SHARDED);
+  for (const id of ['n3', 'n2', 'n1']) await ring.stopNode(id);
+  for (const id of ['n1', 'n2']) await ring.startNode(id);
+  await ring.world.pass(5000);
+  const pipeline = ring.pipeline('n1');
+  const replies: PlainReply[] = [];
+  for (const call of BULK_CALLS) replies.push((await pipeline(...call)).at(-1) as PlainReply);
+  assert.deepEqual(replies, BULK_REPLIES);
 });
 
 test('DBSIZE may follow the writes of a MULTI over several databases', async () => {

@@ -93,7 +93,7 @@ test('a backup of an older release gets no second snapshot after a failover', as
 });
 
 test('a backup that began before the format number rose gets the error on which release 0.4 starts again', async () => {
-  const ring = await SimRing.start({ startupMs: 10_000 });
+  const ring = await SimRing.start({ startupMs: 10_000, upgradesUnasked: false });
   const client = ring.pipeline('n2');
   assert.match(String(await client('TORC.BACKUP MARK 1', 'TORC.BACKUP OPEN 0 0')), /^OK,[\da-f-]{36}/);
   await client('SETBIT bits 400000 1');

@@ -42,7 +42,7 @@ for (const [multiOverSlots, expected] of [
 }
 
 test('a write across slots raises the format number, and a read or a write within a slot does not', async () => {
-  const ring = await start();
+  const ring = await start({ upgradesUnasked: false });
   const pipeline = ring.pipeline('n1');
   await pipeline('MSET a 1 {a}1 2', 'RENAME {a}1 {a}2', 'MGET a b c', 'MULTI', 'GET a', 'GET b', 'EXEC');
   assert.ok(ring.world.topology.formatNumber < 8);

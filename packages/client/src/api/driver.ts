@@ -1,4 +1,5 @@
 /** The backend interface of a `Store`, implemented for an embedded node, an in-process cluster and a remote ring. */
+import type { Level } from '@torc/base/consistency-level';
 import type { NodeBuffer } from './bytes.ts';
 import type { PendingCall } from './call.ts';
 import type { Context } from './context.ts';
@@ -87,6 +88,8 @@ export interface KeyTracking {
  * - A method that does not need to wait returns or throws synchronously.
  */
 export interface StoreDriver {
+  /** The level of writes that name none, if the store has one of its own. */
+  readonly writeLevel?: Level | undefined;
   read(key: Uint8Array, call: PendingCall): Reading | Promise<Reading>;
   write(key: Uint8Array, value: Uint8Array, how: WriteParameters, call: PendingCall): Applied | Promise<Applied>;
   /** Returns whether the key had a value. */

@@ -56,6 +56,10 @@ export class RedisCommandStoreDriver implements StoreDriver {
     this.#options = options;
   }
 
+  get writeLevel(): Level | undefined {
+    return this.#options.writeLevel;
+  }
+
   read(key: Uint8Array, call: PendingCall): Reading | Promise<Reading> {
     const level = call.level ?? this.#options.readLevel;
     const options = levelWords(level);

@@ -3,7 +3,7 @@ import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { FORMAT_UPGRADES, type FormatName, type FormatUpgrade } from '@torc/cluster/format-upgrades';
 import { type Topology, usesTopologyVoting } from '@torc/cluster/topology/topology';
 import { runInBackground } from '@torc/storage/background-errors';
-import { FORMAT_VERSION_OF_RELEASE_0_4, FORMAT_VERSION_WITH_FEEDS } from '@torc/storage/commit-log/frame';
+import { FORMAT_VERSION_WITH_FEEDS } from '@torc/storage/commit-log/frame';
 import type { NodeParts } from '@torc/node/node-parts';
 import type { PickNodeDependencies } from '@torc/ring/shared-parts';
 import type { PendingFormat } from '@torc/node/store/pending-formats';
@@ -56,7 +56,6 @@ export function beginFormatUpgrades(
   peers.handlers.onRound(() => {
     if (levels.hasSloppy) void pending.sloppy?.attemptIfPossible();
     if (engine.formatVersion >= FORMAT_VERSION_WITH_FEEDS) void pending.feeds?.attemptIfPossible();
-    else if (engine.formatVersion >= FORMAT_VERSION_OF_RELEASE_0_4) void pending.transactions?.attemptIfPossible();
   });
   return upgraders;
 }
@@ -92,8 +91,9 @@ export class FormatUpgrader implements PendingFormat {
 
   /** Called once per gossip round. */
   round(): void {
-    const { changes, clock, ring } = this.#deps;
+    const { changes, clock, probe, ring } = this.#deps;
     if (this.#row.when === 'first-use' || this.#row.isIn(ring.topology)) return;
+    if (this.#row === FORMAT_UPGRADES.transactions && probe.cruel('late-transactions-format')) return;
     this.#updateImminence();
     if (this.#attempt === undefined && changes.isLeading && this.#isDue(ring.topology))
       void runInBackground(clock, this.attempt());

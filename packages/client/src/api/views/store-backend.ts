@@ -64,7 +64,8 @@ export class StoreBackend implements ViewBackend {
         }
         if (groups.length === 0) return;
         await this.calls.runStep(this.#forAll(groups, options), true, () => turn);
-        const maySplit = options.level !== undefined && mayRunWithoutLeader(options.level);
+        const level = options.level ?? this.calls.driver.writeLevel;
+        const maySplit = level !== undefined && mayRunWithoutLeader(level);
         await (maySplit ? this.#writeGroups(groups, options) : this.#writeAtomically(groups, options));
       } finally {
         leave();
