@@ -15,6 +15,7 @@ import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TempSecretFiles } from '@torc/testkit/clients/acl-client';
+import { open } from 'torc';
 
 const OTHER = { uid: 12_345, gid: 23_456 };
 const modeOf = (path: string): string => (statSync(path).mode & 0o777).toString(8);
@@ -65,7 +66,7 @@ test('a data directory that is new or empty gets mode 700, and one with other co
   }
 });
 
-test('under umask 022, only its owner can read what torc dev, backup and export write', {
+test('under umask 022, only its owner can read what Torc writes, or a restored copy of it', {
   skip: skipUnlessTorc,
 }, async (context) => {
   const place = new TorcShellSandbox();
@@ -76,12 +77,16 @@ test('under umask 022, only its owner can read what torc dev, backup and export 
   });
   const before = readdirSync(place.folder);
   const port = await place.ring();
-  const { code, err } = await place.sh(
+  for (const line of [
     'torc put key value && torc backup create copies/first && torc export keys.rdb',
-    port,
-  );
-  assert.equal(code, 0, err);
+    'torc db feed 0 --keep 2h && torc changes --cursor-file cursor --no-follow',
+    'redis-cli -e -p $TORC_PORT save && cp -R ring/n1/checkpoints/save-* restored',
+  ]) {
+    const { code, err } = await place.sh(line, port);
+    assert.equal(code, 0, err);
+  }
+  await (await open(join(place.folder, 'embedded'))).close();
   const created = readdirSync(place.folder).filter((name) => !before.includes(name));
-  assert.ok(created.length >= 3, created.join());
+  assert.deepEqual(created.sort(), ['copies', 'cursor', 'embedded', 'keys.rdb', 'restored', 'ring']);
   for (const name of created) assert.match(modeOf(join(place.folder, name)), /^[67]00$/, name);
 });

@@ -44,3 +44,18 @@ test('a node that loses its password serves only its own machine', OPTIONS, asyn
   await db.sh(`${local} config set requirepass ''`);
   assert.equal(await app.sh('redis-cli -h db -p 7379 get key'), 'value');
 });
+
+test('a member is protected when another member removes the password', OPTIONS, async () => {
+  await using network = await NetNamespaceNetwork.of(['db1', 'db2', 'app']);
+  const [db1, db2, app] = [network.host('db1'), network.host('db2'), network.host('app')];
+  await db1.sh(`echo ${'5'.repeat(64)} > ../secret`);
+  const ring = '--bootstrap --peers db1=db1:17379,db2=db2:17379 --partitions 16 --peer-secret-file ../secret';
+  const nodes = [db1, db2].map((host) =>
+    host.begin(`torc start --node ${host.name} ${ring} --bind 0.0.0.0 --requirepass sesame`),
+  );
+  await Promise.all(nodes.map((node) => node.waitForOutput(/^torc joined/m)));
+  assert.equal(await app.sh('REDISCLI_AUTH=sesame redis-cli -h db2 -p 7379 ping'), 'PONG');
+  await db1.retry(`REDISCLI_AUTH=sesame redis-cli -p 7379 config set requirepass ''`, /^OK/);
+  assert.match(await app.sh('redis-cli -h db2 -p 7379 ping || true'), /DENIED Torc is running in protected/);
+  assert.equal(await db2.sh('redis-cli -p 7379 ping'), 'PONG');
+});

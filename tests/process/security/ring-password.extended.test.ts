@@ -1,7 +1,9 @@
 /** The other ways into a ring that has only a password, and the members that must keep their way in. */
 import assert from 'node:assert/strict';
 import { once } from 'node:events';
+import { cpSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { connect } from 'node:net';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { protocolFeatures } from '@torc/base/protocol';
 import { PEER_PORT_OFFSET } from '@torc/server/settings/peer-list';
@@ -51,6 +53,38 @@ async function answerOfPeerPort({ port }: TorcProcess, bytes: Uint8Array | strin
   const [answer] = (await once(socket, 'data')) as [Buffer];
   socket.destroy();
   return answer;
+}
+
+/** Copies a member's checkpoint as the manual describes, and returns the directory of the copy. */
+async function backUp(ring: TorcRing, node: TorcProcess, login: string): Promise<string> {
+  assert.equal(await ask(node, login, 'SAVE'), 'OK');
+  const copy = join(ring.place.folder, `copy-${node.name}`);
+  const [checkpoint = ''] = readdirSync(join(node.folder, 'checkpoints'));
+  cpSync(join(node.folder, 'checkpoints', checkpoint), copy, { recursive: true });
+  for (const name of ['identity', 'cluster']) cpSync(join(node.folder, name), join(copy, name), { recursive: true });
+  return copy;
+}
+
+/** Stops a member, and replaces its directory. */
+async function restore(node: TorcProcess, copy: string): Promise<void> {
+  await node.stop();
+  rmSync(node.folder, { recursive: true });
+  cpSync(copy, node.folder, { recursive: true });
+}
+
+async function changePassword(ring: TorcRing, from: string, to: string): Promise<void> {
+  assert.equal(await ask(ring.node(1), from, `CONFIG SET requirepass ${to}`), 'OK');
+  await waitForPassword(ring, to);
+}
+
+/** Waits until every member has this password, and takes writes. */
+async function waitForPassword({ nodes }: TorcRing, password: string): Promise<void> {
+  for (const node of nodes) {
+    const hasIt = async (): Promise<boolean> =>
+      (await canLogIn(node.port, password)) && !(await canLogIn(node.port, 'x'));
+    await until(`${node.name} has the password`, LIMIT_MS, hasIt);
+    await writesToAll(node, password);
+  }
 }
 
 function helloFrame(clusterId: string, node: string, protocol: number): Uint8Array {
@@ -161,6 +195,73 @@ test('a sole founder on an empty disk returns only with the password that its ri
   await assertRefused(...n1.flags);
   await n1.restartWith(...n1.flags, ...PASSWORD);
   await writesToAll(n1, 'sesame');
+});
+
+test("a revoked password admits no node, although it is in the members' settings", OPTIONS, async () => {
+  const leaked = ['--requirepass', 'leaked'];
+  await using ring = await TorcRing.start({ flags: [...FEW_PARTITIONS, ...leaked] });
+  const [n1, n3] = [ring.node(1), ring.node(3)];
+  await changePassword(ring, 'leaked', 'sesame');
+  await assertRefused(...(await joinFlags(n1, 'n4')), ...leaked);
+  const line = `TORC_PASSWORD=sesame torc add 127.0.0.1:${(await ring.standby('n4', ...leaked)).port} --yes`;
+  assert.match((await ring.place.sh(line, n1.port)).err, /lacks the ring's password/);
+  await n3.wipe();
+  await assert.rejects(n3.restart(), REFUSAL);
+  await n3.restartWith(...n3.flags.map((flag) => (flag === 'leaked' ? 'sesame' : flag)));
+  await writesToAll(n1, 'sesame');
+});
+
+test('a restored member rejoins after a change of password, or exits with a remedy', OPTIONS, async () => {
+  await using ring = await TorcRing.start({ flags: FEW_PARTITIONS });
+  const [n1, n2, n3] = [ring.node(1), ring.node(2), ring.node(3)];
+  await writesToAll(n1, 'default any');
+  await n3.stop();
+  const snapshot = join(ring.place.folder, 'snapshot');
+  cpSync(n3.folder, snapshot, { recursive: true });
+  writeFileSync(join(snapshot, 'cluster/restored'), '');
+  await n3.restart();
+  await changePassword(ring, 'default any', 'first');
+  const checkpoint = await backUp(ring, n3, 'first');
+  await changePassword(ring, 'first', 'sesame');
+  assert.equal(await ask(n1, 'sesame', 'SET later value'), 'OK');
+  await n1.restartWith(...n1.flags);
+  for (const copy of [checkpoint, snapshot]) {
+    await restore(n3, copy);
+    await n3.restart();
+    await waitForPassword(ring, 'sesame');
+    assert.equal(await ask(n3, 'sesame', 'GET later'), 'value');
+  }
+
+  // A start without peers uses up the boots in the copy.
+  await Promise.all([n1.stop(), n2.stop(), restore(n3, checkpoint)]);
+  await n3.restart();
+  await n3.stop();
+  await Promise.all([n1.restart(), n2.restart()]);
+  await assert.rejects(n3.restart(), REFUSAL);
+  await n3.restartWith(...n3.flags, ...PASSWORD);
+  await waitForPassword(ring, 'sesame');
+});
+
+test('a ring is restored from checkpoints, even if its password changed between or after them', OPTIONS, async () => {
+  await using ring = await TorcRing.start({ flags: [...FEW_PARTITIONS, ...PASSWORD] });
+  const restoreAll = async (copies: readonly string[], password: string): Promise<void> => {
+    await Promise.all(copies.map((copy, at) => restore(ring.node(at + 1), copy)));
+    await Promise.all(ring.nodes.map((node) => node.restart()));
+    await waitForPassword(ring, password);
+    assert.equal(await ask(ring.node(3), password, 'GET saved'), 'value');
+  };
+  await waitForPassword(ring, 'sesame');
+  assert.equal(await ask(ring.node(1), 'sesame', 'SET saved value'), 'OK');
+  const copies = await Promise.all(ring.nodes.map((node) => backUp(ring, node, 'sesame')));
+  await restoreAll(copies, 'sesame');
+  await changePassword(ring, 'sesame', 'second');
+  await restoreAll(copies, 'sesame');
+
+  for (const copy of copies) rmSync(copy, { recursive: true });
+  await backUp(ring, ring.node(1), 'sesame');
+  await changePassword(ring, 'sesame', 'third');
+  for (const node of ring.nodes.slice(1)) await backUp(ring, node, 'third');
+  await restoreAll(copies, 'third');
 });
 
 const { checkout, missing } = installEarlierRelease('c59b188f');

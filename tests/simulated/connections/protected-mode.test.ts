@@ -1,7 +1,10 @@
 /** Protected mode for a client on another machine, which is what a simulated socket without an address counts as. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { Session } from '@torc/commands/session';
+import { HttpSessionAuthenticator } from '@torc/server/http/login';
 import { SimRing } from '@torc/testkit/sim-ring';
+import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { ONE_PARTITION } from '../../support/sharded-ring.ts';
 
 test('a client on another machine never acts as a user that has lost its password', async () => {
@@ -22,4 +25,11 @@ test('a client on another machine never acts as a user that has lost its passwor
   assert.match(String(afterReset), denied);
   assert.deepEqual(await ring.pipeline('n1')('AUTH app secret', 'GET key'), ['OK', 'value']);
   assert.deepEqual(await local('RESET', 'GET key'), ['RESET', 'value']);
+
+  const { access } = ring.sim('n1').server?.resp.info ?? assert.fail();
+  for (const isProtected of [false, true]) {
+    const session = Object.assign(new Session(new ReplyBuffer(), 1, () => '192.0.2.1:1'), { isProtected });
+    const login = new HttpSessionAuthenticator(access, session);
+    for (const header of [undefined, 'Bearer any']) assert.equal(login.stillAccepts(header), !isProtected, header);
+  }
 });

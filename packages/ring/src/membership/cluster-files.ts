@@ -143,7 +143,15 @@ export function decodeVoteFile(bytes: Uint8Array | undefined): Vote {
   }
 }
 
-/** Returns the boots on a member's disk, newest last. Throws a `DamageError` or a `DiskError`. */
-export function readOwnBoots(disk: Disk, actor: number): OwnBootHistory['all'] {
-  return new OwnBootHistory(new AtomicFile(disk, OWN_BOOT_HISTORY_FILE), actor).all;
+export interface StoredBoots {
+  /** Newest last. */
+  readonly ownBoots: OwnBootHistory['all'];
+  readonly peerBoots: Pick<PeerBootIds, 'allOf'>;
+}
+
+/** Returns the boots on a member's disk. A damaged list counts as empty, and is left to `openClusterFiles`. */
+export function readStoredBoots(disk: Disk, actor: number): StoredBoots {
+  const own = readable(true, () => new OwnBootHistory(new AtomicFile(disk, OWN_BOOT_HISTORY_FILE), actor));
+  const peerBoots = readable(true, () => new PeerBootIds(new AtomicFile(disk, PEER_BOOT_IDS_FILE)));
+  return { ownBoots: own?.all ?? [], peerBoots: peerBoots ?? { allOf: () => [] } };
 }

@@ -175,10 +175,13 @@ export class Users implements UserStore {
     return this.#peerAccessOf(this.#stored.document).isOpen;
   }
 
-  /** The password hashes of the administrators in this node's settings and in the ring (`RingPassword`). */
+  /**
+   * The password hashes of the ring's administrators (`RingPassword`). Those in this node's settings count only until
+   * the stored users have a password, because the ring may have revoked them.
+   */
   get administratorKeys(): readonly string[] {
-    const [configured, stored] = [this.#peerAccessOf(this.#configured), this.#peerAccessOf(this.#stored.document)];
-    return [...new Set([...configured.keys, ...stored.keys])];
+    const { isOpen, keys } = this.#peerAccessOf(this.#stored.document);
+    return isOpen ? [...new Set([...this.#peerAccessOf(this.#configured).keys, ...keys])] : keys;
   }
 
   /** The lines of ACL LIST. */

@@ -190,6 +190,6 @@ function hasAddressesInTopology(disk: Disk): boolean {
   return isMember(disk) && readMemberTopology(disk).members.every(({ address }) => address !== undefined);
 }
 
-function isRestored(ports: LogFilePorts): boolean {
+export function isRestored(ports: LogFilePorts): boolean {
   return readSmallFile(ports.disk, RESTORED_FILE, 1) !== undefined || isCheckpoint(ports);
 }

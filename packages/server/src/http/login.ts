@@ -52,7 +52,10 @@ export class HttpSessionAuthenticator {
   /** Whether a header that `apply` has accepted would still be accepted. Nothing is changed or recorded. */
   stillAccepts(authorization: string | undefined): boolean {
     const { users } = this.#access;
-    if (authorization === undefined) return users.default.user.isOn && users.default.user.isNopass;
+    if (authorization === undefined) {
+      const { isOn, isNopass } = users.default.user;
+      return isOn && isNopass && !this.#access.isProtectedFrom(this.#session, DEFAULT_USER);
+    }
     const { name, password } = credentialsOf(authorization);
     return users.authenticate(name, password) !== undefined && !this.#access.isProtectedFrom(this.#session, name);
   }

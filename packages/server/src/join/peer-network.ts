@@ -15,13 +15,14 @@ import {
 import type { RingApi, Topology } from '@torc/control/ring-api';
 import type { JoinRingOptions, RingMember } from '@torc/control/member';
 import type { NodePorts } from '@torc/node/compose';
-import { readOwnBoots } from '@torc/ring/membership/cluster-files';
+import { readStoredBoots, type StoredBoots } from '@torc/ring/membership/cluster-files';
 import type { FalseRingError } from '@torc/ring/membership/false-ring';
 import { readIdentity } from '@torc/ring/membership/identity-file';
 import { RingCallPolicy } from '@torc/ring/membership/ring-call-policy';
 import { manifestNumbers } from '@torc/storage/commit-log/names';
 import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
 import type { Users } from '../acl/users.ts';
+import { isRestored } from '../directory/state-files.ts';
 import type { NodeLog } from '../log/node-log.ts';
 import { peerRefusalLogger } from '../log/peer-refusals.ts';
 import { handshakeRefusalText } from '../peer-auth/handshake.ts';
@@ -109,7 +110,7 @@ export class PeerNetwork {
   #addressExchange: MemberAddressExchange | undefined;
   #hasLoggedOtherRing = false;
   /** The current boot is among them once the node is open. */
-  #readOwnBoots = (): ReturnType<typeof readOwnBoots> => [];
+  #readOwnBoots = (): StoredBoots['ownBoots'] => [];
   /** Whether the call of another ring would stop this node now. */
   #stopsOnCall = (): boolean => false;
   #onFalseRing: ((error: FalseRingError) => void) | undefined;
@@ -153,7 +154,8 @@ export class PeerNetwork {
     if (password !== undefined) password.users = users;
     this.#noteStoreAge(ports);
     const call = await this.#callOfOwnRing(disk);
-    await this.#requirePassword(disk, call);
+    const isNew = readIdentity(disk) === undefined;
+    if (isNew) await this.#requirePassword(call === undefined ? founders : [{ ...call.address, node: call.peer }]);
     const { identity, topology } = await enrolDataDirectory(disk, await this.#enrolOptions(disk, call?.clusterId));
     const [port, dialer, log] = [this.port, this.#dialer, this.#log];
     const newest = (): Topology => this.#serving?.member.ring.topology ?? topology;
@@ -169,8 +171,16 @@ export class PeerNetwork {
       log,
     });
     this.#addressExchange = addressExchange;
-    this.#readOwnBoots = () => readOwnBoots(disk, identity.actor);
+    this.#readOwnBoots = () => readStoredBoots(disk, identity.actor).ownBoots;
+    const directory = { ...readStoredBoots(disk, identity.actor), topology, isRestored: isRestored(ports) };
+    password?.recall(directory);
     await requireNoDuplicate(addressExchange, node, this.own.advertised);
+    // A member that has served on this disk starts in any case: a peer that refuses it may be the outdated one.
+    const hasMetNobody = topology.members.every(({ actor }) => directory.peerBoots.allOf(actor).length === 0);
+    if (!isNew && (directory.isRestored || hasMetNobody)) {
+      const addresses = Object.entries(addressExchange.addresses.all);
+      await this.#requirePassword(addresses.map(([name, address]) => ({ ...address, node: name })));
+    }
     addressExchange.announce(this.own.advertised);
     port.authenticator.onRequest = (...request) => this.#answer(...request);
     const book = (name: string): PeerEndpoint | undefined => {
@@ -247,11 +257,10 @@ export class PeerNetwork {
     await this.#addressExchange?.close();
   }
 
-  /** The ring would refuse this node's connections anyway. An early error says why, and leaves the directory empty. */
-  async #requirePassword(disk: Disk, call: RingCall | undefined): Promise<void> {
-    if (this.#dialer.credentials.password === undefined || readIdentity(disk) !== undefined) return;
-    const listed = this.#peering.members.filter(({ node }) => node !== this.node);
-    const others = call === undefined ? listed : [{ ...call.address, node: call.peer }];
+  /** The ring would refuse this node's connections anyway. An early error says why, and leaves the data untouched. */
+  async #requirePassword(members: readonly Pick<PeerListEntry, 'node' | 'host' | 'peerPort'>[]): Promise<void> {
+    if (this.#dialer.credentials.password === undefined) return;
+    const others = members.filter(({ node }) => node !== this.node);
     const checks = others.map((member) => lacksPasswordOf(this.#dialer, member, AbortSignal.timeout(TIMEOUT_MS)));
     if ((await Promise.all(checks)).includes(true)) throw new MembershipError(PASSWORD_PROBLEM);
   }

@@ -168,10 +168,9 @@ export class AcceptorHandshake {
     const secrets = opening.method === 'password' ? (passwordKeysFor?.(opening.from) ?? []) : this.#side.secrets;
     const proofs = PROOF.exec(line)?.[1]?.trim().split(' ');
     if (proofs === undefined) return refused('malformed');
-    const common = secrets.find((secret) => {
-      const expected = proofOf(secret, 'dialer', opening, nonce);
-      return proofs.some((proof) => isSame(proof, expected));
-    });
+    // An expected proof is valid for this one attempt, so the timing of the lookup reveals nothing of use.
+    const offered = new Set(proofs);
+    const common = secrets.find((secret) => offered.has(proofOf(secret, 'dialer', opening, nonce)));
     if (common === undefined) return refused(WRONG_PROOF[opening.method] as RefusalReason);
     return this.#welcome(opening, ` ${proofOf(common, `acceptor ${node}`, opening, nonce)}`);
   }

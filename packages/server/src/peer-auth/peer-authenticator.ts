@@ -168,7 +168,7 @@ export class PeerAuthenticator {
     const handshake = new AcceptorHandshake({
       ...side,
       ...(certified && { certified }),
-      passwordKeysFor: password && ((peer) => password.keysFor(peer)),
+      passwordKeysFor: password && ((peer) => password.keysAcceptedFrom(peer)),
       needsPassword: password?.isRequiredOfAll,
     });
     for (let first = head; ; first = undefined) {

@@ -133,7 +133,7 @@ export class PeerDialer {
 
   #methodsFor({ node }: PeerEndpoint, passwordUse: PasswordUse): readonly AuthMethod[] {
     const { methods, password } = this.credentials;
-    if (password === undefined || password.keysFor(node).length === 0) return methods;
+    if (password === undefined || password.keysOfferedTo(node).length === 0) return methods;
     const inPlaceOfNone = {
       'on-demand': ['none', 'password'],
       first: ['password', 'none'],
@@ -152,14 +152,18 @@ export class PeerDialer {
     const nonce = randomBytes(NONCE_BYTES).toString('hex');
     const opening = { purpose, method, from: this.#node, to: place.node ?? WILDCARD_NODE_NAME, nonce };
     const { password, secrets } = this.credentials;
-    const keys = method === 'password' ? password?.keysFor(place.node).slice(0, MAX_PASSWORD_KEYS) : secrets?.value;
+    const keys =
+      method === 'password' ? password?.keysOfferedTo(place.node).slice(0, MAX_PASSWORD_KEYS) : secrets?.value;
     const handshake = new DialerHandshake(opening, { secrets: keys ?? [], ...certified });
     for (let next = handshake.firstLine; ; ) {
       socket.write(`${next}\n`);
       const line = await readLine(socket, MAX_HANDSHAKE_LINE_BYTES);
       if (line === undefined) throw closedError(place);
       const { say = '', end } = handshake.receive(line);
-      if (end !== undefined && 'peer' in end) return { socket, node: end.peer };
+      if (end !== undefined && 'peer' in end) {
+        if (method === 'password' && password !== undefined) password.wasProved = true;
+        return { socket, node: end.peer };
+      }
       if (end !== undefined) throw refusalError(place, end.refusal);
       next = say;
     }
