@@ -30,6 +30,6 @@ test('a client on another machine never acts as a user that has lost its passwor
   for (const isProtected of [false, true]) {
     const session = Object.assign(new Session(new ReplyBuffer(), 1, () => '192.0.2.1:1'), { isProtected });
     const login = new HttpSessionAuthenticator(access, session);
-    for (const header of [undefined, 'Bearer any']) assert.equal(login.stillAccepts(header), !isProtected, header);
+    for (const header of [undefined, 'Bearer any']) assert.equal(login.stillAccepts(header), !isProtected);
   }
 });
