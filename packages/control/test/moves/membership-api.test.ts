@@ -28,6 +28,7 @@ function apiOver(agreed: Topology): { api: MembershipApi; proposals: (Topology |
   const usages = new Map(RING.members.map(({ actor }) => [actor, { storedBytes: 6e6, freeBytes: 1e12 }]));
   const member = {
     ring: { topology: RING, self: RING.members[0], member: (actor: number) => memberOf(RING, actor) },
+    node: { probe: { planted: () => false } },
     mover: { queries: { queryDiskUsage: () => Promise.resolve(usages) } },
     databases: { collect: () => Promise.resolve(new Map()) },
     peers: { stallWarnings: { announce: () => {} } },
