@@ -55,10 +55,7 @@ function nodeSections(
         ...(zone !== undefined && { availability_zone: zone }),
       },
     },
-    {
-      title: 'Clients',
-      fields: clientFields(info),
-    },
+    { title: 'Clients', fields: clientFields(info) },
     { title: 'Memory', fields: memoryFields(info, figures) },
     {
       title: 'Persistence',
