@@ -9,7 +9,12 @@ import { isCaughtUp } from './ring.ts';
 
 /** Returns a ring in which `n3` has returned, after the others have forgotten the keys that it missed. */
 async function ringDuringComparison(t: TestContext) {
-  const ring = await SimRing.start({ unsharded: [], partitionBits: 0, always: ['trees-for-small-copies'] });
+  const ring = await SimRing.start({
+    unsharded: [],
+    partitionBits: 0,
+    partitionsPerMember: 0,
+    always: ['trees-for-small-copies'],
+  });
   await ring.pipeline('n1')('SET key old');
   await ring.stopNode('n3');
   await ring.pipeline('n1')('SET key new');

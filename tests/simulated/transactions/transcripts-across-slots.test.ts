@@ -23,8 +23,11 @@ const SETUPS: Readonly<Record<string, Setup>> = {
 /** Matches a hash tag at the start of a key, but not a Lua table. */
 const HASH_TAG = /\{(\w+)\}(?=[\w:*])/g;
 
-/** A script's declared keys are all tracked, even if it does not read them. */
-const DIFFERENCES = /^CLIENT TRACKING[^]*EVAL/im;
+/**
+ * A script's declared keys are all tracked, even if it does not read them. With BCAST, the keys of different slots are
+ * invalidated in separate messages.
+ */
+const DIFFERENCES = /^CLIENT TRACKING([^]*EVAL| ON BCAST[^]*MSET)/im;
 
 function withoutHashTags(one: TranscriptCase): TranscriptCase {
   const untag = (text: string): string => text.replaceAll(HASH_TAG, '|$1|');

@@ -83,7 +83,7 @@ export const FLUSH_SCENARIOS: Readonly<Record<FlushScenarioName, Scenario>> = {
     network.cut([follower.host], hostsBut(holder, follower));
     cut.heal();
     await ring.world.pass(2 * FAILOVER_MS);
-    ring.expect('the hinted key', await ring.ask(holder, `GET ${x}`), 'null');
+    ring.expect('the hinted key', await ring.ask(holder, 'TORC.LEVEL READ sloppy', `GET ${x}`), 'null');
   },
 
   async 'a flush is rolled back'(ring) {
