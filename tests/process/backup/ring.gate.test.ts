@@ -93,7 +93,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     try {
       await new BackupCreator(link, new BackupArchive(new DirectoryTarget(store)), {
         isFull: false,
-        note: assert.fail,
+        note: (text) => assert.match(text, /starting the backup again$/),
       }).run();
     } finally {
       link.close();

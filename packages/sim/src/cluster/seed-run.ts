@@ -46,20 +46,25 @@ export async function runSeed(plan: ClusterPlan, options: SeedRunOptions = {}): 
     const result = await run(plan);
     const isTwice = isDeterminismCheckSeed(plan.seed);
     const again = isTwice ? await (options.run?.(plan) ?? new ClusterRun({ plan, planted }).run()) : result;
-    return summarize(plan.seed, result, isTwice, again.hash);
+    return summarize(plan, result, isTwice, again.hash);
   } catch (error) {
     return seedResultFromException(plan, error);
   }
 }
 
-function summarize(seed: number, result: ClusterRunResult, isTwice: boolean, again: string): SeedResult {
+function summarize(
+  { seed, workload }: ClusterPlan,
+  result: ClusterRunResult,
+  isTwice: boolean,
+  again: string,
+): SeedResult {
   const { violations, contended, hash } = result;
   const differs = again === hash ? [] : [`two runs of this seed differ: hash ${hash}, then ${again}`];
   return {
     ...result,
     seed,
     violations: [...violations, ...differs],
-    lacks: insufficientActivityWarnings(result),
+    lacks: insufficientActivityWarnings(result, workload.usesDefaults),
     isTwice,
     contended: contended.length,
     faults: Object.fromEntries(result.faults),
@@ -91,9 +96,9 @@ export function seedResultFromException({ seed, shape }: ClusterPlan, error: unk
 
 /**
  * Lists the reasons why a run had too little activity to be a meaningful test. They are reported, but are not
- * violations.
+ * violations. Clients that use the defaults leave the database with siblings alone.
  */
-export function insufficientActivityWarnings(result: ClusterRunResult): readonly string[] {
+export function insufficientActivityWarnings(result: ClusterRunResult, usesDefaults = false): readonly string[] {
   const { nodes, partitions, contended, operations, faults, reached } = result;
   const asked = operations.reads + operations.writes;
   const struck = [...faults.values()].reduce((sum, count) => sum + count, 0);
@@ -102,7 +107,11 @@ export function insufficientActivityWarnings(result: ClusterRunResult): readonly
     ...atLeast(MIN_NODES, nodes, 'nodes'),
     ...atLeast(MIN_PARTITIONS, partitions, 'partitions'),
     ...atLeast(1, contended.filter(isLastWriteWinsKey).length, 'contended keys in latest buckets'),
-    ...atLeast(1, contended.filter((key) => !isLastWriteWinsKey(key)).length, 'contended keys in siblings buckets'),
+    ...atLeast(
+      usesDefaults ? 0 : 1,
+      contended.filter((key) => !isLastWriteWinsKey(key)).length,
+      'contended keys in siblings buckets',
+    ),
     ...atLeast(MIN_OPERATIONS, asked, 'operations'),
     ...atLeast(MIN_FAULTS, struck, 'faults'),
     ...atLeast(1, branches.filter((branch) => branch === 'memtable-flushed').length, 'flushes'),
