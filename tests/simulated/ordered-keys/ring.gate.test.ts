@@ -142,7 +142,7 @@ test('a listing reports the progress of an index that takes too long, while SCAN
 });
 
 test('a full disk deletes the index, which returns with the space', async () => {
-  const [ring, ask] = await start({ nodes: 3, engine: { keyIndex: [0] } });
+  const [ring, ask] = await start({ nodes: 3, partitionsPerMember: 0, engine: { keyIndex: [0] } });
   const leader = ring.leader('k') as string;
   assert.equal(nameFilesOf(ring, leader).length, 1);
   for (const id of NODES) ring.sim(id).disk.capacityBytes = ring.sim(id).disk.usedBytes();
