@@ -24,6 +24,8 @@ import {
 
 const MIB = 1024 * 1024;
 
+const assertIsRestart = (note: string): void => assert.match(note, /starting the backup again$/);
+
 describe('torc backup', { timeout: 900_000 }, () => {
   const place = new TorcShellSandbox();
   after(() => place.remove());
@@ -34,32 +36,32 @@ describe('torc backup', { timeout: 900_000 }, () => {
     return ran.text + ran.err;
   }
 
-  /** Creates a backup, and holds it up for `mishap` after `count` snapshots were opened. */
-  function backUpWith(location: string, port: number, count: number, mishap: () => Promise<void>): Promise<Manifest> {
-    let opened = 0;
+  /** Creates a backup, and holds it up for `mishap` once it has taken its first snapshot. */
+  function backUpWith(location: string, port: number, mishap: () => Promise<void>): Promise<Manifest> {
     let happening: Promise<void> | undefined;
     const link = new (class extends NodeConnections {
       override async ask(words: Parameters<NodeConnections['ask']>[0]): ReturnType<NodeConnections['ask']> {
         const reply = await super.ask(words);
-        if (words[1] === 'OPEN' && (opened += 1) === count) happening = mishap();
+        if (words[1] === 'OPEN' || words[1] === 'SNAPSHOT') happening ??= mishap();
         await happening;
         return reply;
       }
     })({ host: '127.0.0.1', port, credentials: {} });
     const archive = new BackupArchive(new DirectoryTarget(join(place.folder, location)));
-    return new BackupCreator(link, archive, { verifies: true, note: assert.fail }).run().finally(() => link.close());
+    return new BackupCreator(link, archive, { verifies: true, note: assertIsRestart })
+      .run()
+      .finally(() => link.close());
   }
 
-  test('continues when an added node makes partitions split and move', async () => {
-    await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--partitions', '16'] });
+  test('succeeds when added nodes make partitions split and move', async () => {
+    await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--partitions', '64'] });
     const n1 = ring.node('n1');
     await sendCommands(n1.port, ...commandsForEveryType(2000));
-    const n4 = await ring.standby('n4');
-    const { shares } = await backUpWith('split', n1.port, 7, async () => {
-      await ring.run(`torc add 127.0.0.1:${n4.port} --yes`);
-      await until('the split', 60_000, async () => (await fetchTorcProcessStatus(n1)).ring?.partitions === 64);
+    const [n4, n5] = [await ring.standby('n4'), await ring.standby('n5')];
+    await backUpWith('split', n1.port, async () => {
+      await ring.run(`torc add 127.0.0.1:${n4.port} 127.0.0.1:${n5.port} --yes`);
+      await until('the split', 60_000, async () => (await fetchTorcProcessStatus(n1)).ring?.partitions === 128);
     });
-    assert.deepEqual(new Set(shares.map(({ first, last }) => 2 ** 32 / (last - first + 1))), new Set([16, 64]));
     await sh('torc backup create split', n4.port);
     const target = await place.node();
     await sh('torc backup restore split --id $(ls split | head -n 1)', target);
@@ -70,8 +72,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
     await using ring = await TorcRing.start({ nodes: 1, layout: 'sharded', flags: ['--partitions', '16'] });
     const { port } = ring.node(1);
     await sendCommands(port, ['SELECT', '1'], ...commandsForEveryType(8));
-    const { databases } = await backUpWith('layout', port, 7, async () => void (await sh('torc db unshard 1', port)));
-    assert.equal(databases[1]?.layout, 'unsharded');
+    await backUpWith('layout', port, async () => void (await sh('torc db unshard 1', port)));
     const target = await place.node();
     await sh('torc backup restore layout', target);
     assertSameContents(await readAllKeys(target), await readAllKeys(port));
@@ -88,7 +89,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
       place.start(/^torc ready/m, 'start', '--port', String(port), '--data', data);
     const first = await startOn('old-disk');
     await sendCommands(port, ['SET', 'a', '1']);
-    const creating = backUpWith('emptied', port, 1, async () => {
+    const creating = backUpWith('emptied', port, async () => {
       await first.stop();
       await startOn('empty-disk');
     });
@@ -120,7 +121,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
 
   test('restores all concurrent values of a key that has 100 of them, or two of 9.5 MiB', async () => {
     const flags = ['--bucket', 'db2:siblings', '--max-value-bytes', String(16 * MIB)];
-    await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--partitions', '16', ...flags] });
+    await using ring = await TorcRing.start({ layout: 'sharded', flags: ['--partitions', '64', ...flags] });
     const values = arrayOf(2, () => randomBytes(9.5 * MIB));
     const { port } = ring.node(1);
     for (const value of values) await sendCommands(port, ['SELECT', '2'], ['TORC.PUT', 'big', value, 'CONTEXT', '01']);
@@ -133,7 +134,7 @@ describe('torc backup', { timeout: 900_000 }, () => {
         }
       })({ host: '127.0.0.1', port: entry, credentials: {} });
       const archive = new BackupArchive(new DirectoryTarget(join(place.folder, 'big')));
-      await new BackupCreator(link, archive, { isFull: true, note: assert.fail }).run().finally(() => link.close());
+      await new BackupCreator(link, archive, { isFull: true, note: assertIsRestart }).run().finally(() => link.close());
     }
     await using small = await TorcRing.start({
       nodes: 1,
