@@ -168,9 +168,14 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
     const all = (...args: string[]): Promise<unknown[]> => Promise.all(clients.map((one) => one.command(...args)));
     await all('CONFIG', 'SET', 'slowlog-log-slower-than', '0');
     await all('SLOWLOG', 'RESET');
+    const queries = {
+      keys: { pattern: '*', type: null, cursor: null },
+      value: { key: 'json', cursor: null },
+      replicas: { key: 'json' },
+    };
     for (const node of [1, 2, 3]) {
-      for (const path of ['keys', 'value', 'replicas']) {
-        const body = JSON.stringify({ db: 0, key: 'json', pattern: '*', type: null, cursor: null });
+      for (const [path, query] of Object.entries(queries)) {
+        const body = JSON.stringify({ db: 0, ...query });
         const response = await fetch(`${dashboardUrlOf(ring.node(node))}page/${path}`, { method: 'POST', body });
         assert.equal(response.status, 200, await response.text());
       }

@@ -8,7 +8,7 @@ import { replyToText } from '@torc/testkit/clients/reply-reader';
 import type { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { TorcRing, waitUntilJoined, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
-import { addFourthNode, databasesOf, unshardedOf } from './databases.ts';
+import { databasesOf, unshardedOf } from './databases.ts';
 
 const LIMIT = { timeout: 300_000 };
 const FLAGS = ['--partitions', '16'];
@@ -86,7 +86,8 @@ test('a founder that lost its disk rejoins its ring, although its --peers lists 
 
 test('torc add tells a script which databases stay unsharded, and the command that spreads them', LIMIT, async () => {
   await using ring = await TorcRing.start({ flags: FLAGS });
-  const { plan } = JSON.parse(await addFourthNode(ring, '--json')) as { plan: ChangePlanWithDuration };
+  const { text } = await ring.run(`torc add 127.0.0.1:${(await ring.standby('n4')).port} --json --yes`);
+  const { plan } = JSON.parse(text) as { plan: ChangePlanWithDuration };
   assert.deepEqual([plan.shards, plan.staysUnsharded], [[], { databases: [0], command: 'torc db shard 0' }]);
   assert.equal(await unshardedOf(ring), '0-15');
   await ring.run(`${plan.staysUnsharded?.command}`);

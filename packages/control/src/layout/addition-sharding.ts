@@ -46,7 +46,10 @@ export async function checkAdditionSharding(
       `some members run an earlier release: upgrade them, or run torc db shard ${ordered.join()} before the addition`,
     );
   }
-  const { safe, warnings } = await assessShardingSafety(node, named);
+  const { safe, isCurrent, warnings } = await assessShardingSafety(node, named);
+  // Nodes that have just been admitted may not be up yet. A joining node tries again, and so keeps its permission.
+  if (!isCurrent && named.length > ordered.length)
+    throw new MemberChangeRefusal('unavailable', 'too few members are up to tell whether sharding is safe: try again');
   const failing = forcesSharding ? [] : ordered.filter((db) => node.uses.of(db).verdict === 'fails');
   if (failing.length > 0) {
     throw new MemberChangeRefusal(

@@ -10,6 +10,8 @@ import { memberOf, type RingMember } from '../member.ts';
 export interface ShardingSafetyAssessment {
   /** The databases that a policy may shard: a majority has reported their uses, and `obstacleToSharding` finds none. */
   readonly safe: readonly number[];
+  /** Whether a majority has reported. */
+  readonly isCurrent: boolean;
   /** One sentence for each finding. They name no keys, because the reader of a plan may lack the permission. */
   readonly warnings: readonly string[];
 }
@@ -28,7 +30,11 @@ export async function assessShardingSafety(
     warnings.push(
       `too few members have reported how database ${databases.join(', ')} is used: try again when they are up`,
     );
-  return { safe: databases.filter((db) => isCurrent && obstacleToSharding(node.uses.of(db)) === undefined), warnings };
+  return {
+    safe: databases.filter((db) => isCurrent && obstacleToSharding(node.uses.of(db)) === undefined),
+    isCurrent,
+    warnings,
+  };
 }
 
 /**
