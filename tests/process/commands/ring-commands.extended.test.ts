@@ -60,8 +60,8 @@ describe('commands on a ring of three', { skip: skipUnlessTorc || redisCliMissin
       const problems: string[] = [];
       for (const example of EXAMPLES) {
         if (isDataCommand(example)) continue;
-        // These replies depend on whether the ring has run a command across slots.
-        if (/^torc\.backup\|(open|snapshot)$/.test(example.command)) continue;
+        // A ring takes a joint snapshot where a standalone node opens one. The tests of backups and exports cover it.
+        if (/^torc\.(backup|export)\|(open|snapshot)$/.test(example.command)) continue;
         // redis-cli never exits after it has subscribed. `command-examples.gate.test.ts` checks these examples.
         if (/^[ps]?subscribe$/.test(example.command)) continue;
         const input = example.exchanges.map(({ request }) => `${request}\n`).join('');

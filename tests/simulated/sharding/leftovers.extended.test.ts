@@ -9,6 +9,7 @@ import {
 import { withLabel } from '@torc/cluster/topology/labels';
 import { DatabaseApi } from '@torc/control/layout/database-api';
 import { MembershipApi } from '@torc/control/moves/membership-api';
+import { type Levels, SLOPPY_LEVELS } from '@torc/node/levels/default-levels';
 import { decodeKeyRanges } from '@torc/ring/replication/replica-store/change-list';
 import {
   readBucketFromKeyPrefix,
@@ -29,9 +30,9 @@ const DB = 1;
 const KEYS = Array.from({ length: 24 }, (_, n) => `key${n}`);
 const SET_ALL = ['MSET', ...KEYS.flatMap((key) => [key, 'value'])];
 
-async function newRing(): Promise<ClusterWorld> {
+async function newRing(levels?: Levels): Promise<ClusterWorld> {
   const shape = { nodes: 5, partitionBits: 2, buckets: DEFAULT_BUCKETS.slice(0, 2) };
-  const { world } = new SimRing({ ...SMALL_SHARDED, ...shape });
+  const { world } = new SimRing({ ...SMALL_SHARDED, ...shape, levels });
   await world.start();
   await world.pass(2500);
   return world;
@@ -151,7 +152,7 @@ test('a member on a disk image from before sharding drops its stale keys, even i
 });
 
 test('an MSET accepted by an isolated member on an outdated disk survives stale-key cleanup', async () => {
-  const world = await newRing();
+  const world = await newRing(SLOPPY_LEVELS);
   const { outdated, cut } = await startOutdated(world);
   await world.pass(12_000);
   assert.equal(shardingLayoutOf(outdated.running.ring.topology, DB), 'unsharded');
