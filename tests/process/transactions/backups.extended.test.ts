@@ -7,6 +7,7 @@ import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
+import type { ExportPlan } from '@torc/server/admin/backup-plan';
 import { BackupArchive } from '@torc/cli/backup/archive';
 import { BackupCreator } from '@torc/cli/backup/create';
 import { DirectoryTarget } from '@torc/cli/backup/directory-target';
@@ -56,13 +57,24 @@ describe('torc backup during commands across slots', { timeout: 300_000 }, () =>
     }
   }
 
-  /** Awaits `beforeRead` before each request that names a snapshot, and returns the notes of the backup. */
-  async function backUp(beforeRead: (...request: Parameters<Read>) => Promise<void>): Promise<string> {
+  /**
+   * Awaits `beforeRead` before each request that names a snapshot, and returns the notes of the backup. With
+   * `hasOldPlan`, the plan looks as if it had been made before the ring allowed commands across slots.
+   */
+  async function backUp(
+    beforeRead: (...request: Parameters<Read>) => Promise<void>,
+    hasOldPlan = false,
+  ): Promise<string> {
     const notes: string[] = [];
     const link = new (class extends NodeConnections {
       override async read(...request: Parameters<Read>): ReturnType<Read> {
         await beforeRead(...request);
         return super.read(...request);
+      }
+
+      override async firstPlan<Plan extends ExportPlan>(): Promise<Plan> {
+        const plan = await super.firstPlan<Plan>();
+        return hasOldPlan ? { ...plan, needsJointSnapshot: false } : plan;
       }
     })({ host: '127.0.0.1', port: ring.node(1).port, credentials: {} });
     await new BackupCreator(link, archive, { note: (line) => notes.push(line) }).run().finally(() => link.close());
@@ -85,11 +97,10 @@ describe('torc backup during commands across slots', { timeout: 300_000 }, () =>
     assert.ok(fees >= minTransfers, `the backup has ${fees} of ${minTransfers} acknowledged transfers`);
   }
 
-  test('a backup starts again if the first such command runs meanwhile', async () => {
-    const notes = await backUp(async () => {
-      if (clients.length === 0) clients.push(...arrayOf(4, transfer));
-      await until('transfers succeed', 60_000, async () => transferCount > 20);
-    });
+  test('a backup starts again if the ring has begun to allow such commands since its plan', async () => {
+    clients.push(...arrayOf(4, transfer));
+    await until('transfers succeed', 60_000, async () => transferCount > 20);
+    const notes = await backUp(async () => {}, true);
     assert.match(notes, /the ring has begun to run commands across slots/);
     await assertRestoredTotal(20);
   });
