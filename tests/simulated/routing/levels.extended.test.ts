@@ -1,6 +1,7 @@
 /** Tests consistency levels through RESP on a ring of three: with all nodes up, with a majority, and with one node. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { SLOPPY_LEVELS } from '@torc/node/levels/default-levels';
 import { type Pipeline, SimRing } from '@torc/testkit/sim-ring';
 import { isCaughtUp } from '../recovery/ring.ts';
 
@@ -65,15 +66,15 @@ test('with READONLY or read consistency ONE, every node returns a new write once
 });
 
 test('the only surviving node accepts unconditional writes, and keeps them across its own crash', async () => {
-  const ring = await SimRing.start(FEW_PARTITIONS);
+  const ring = await SimRing.start({ ...FEW_PARTITIONS, levels: SLOPPY_LEVELS });
   const ask = ring.pipeline('n1');
-  await expect(ask, ['TORC.LEVEL WRITE all', 'read,quorum,write,all'], ['MSET kept 1 gone 2 changed 3', 'OK']);
+  await expect(ask, ['TORC.LEVEL WRITE all', 'read,sloppy,write,all'], ['MSET kept 1 gone 2 changed 3', 'OK']);
   ring.sim('n2').crash('process');
   await ring.world.pass(FAILOVER_MS);
   await expect(
     ask,
     ['SET refused 1', '-UNAVAILABLE'],
-    ['TORC.LEVEL WRITE quorum', 'read,quorum,write,quorum'],
+    ['TORC.LEVEL WRITE sloppy', 'read,sloppy,write,sloppy'],
     ['INCR n', '1'],
   );
   ring.sim('n3').crash('process');
@@ -100,16 +101,21 @@ test('the only surviving node accepts unconditional writes, and keeps them acros
   await ring.world.until(() => isCaughtUp(ring));
   await ring.world.pass(FAILOVER_MS);
   const other = ring.pipeline('n2');
-  await expect(other, ['TORC.LEVEL READ strict', 'read,strict,write,quorum'], all);
+  await expect(other, ['TORC.LEVEL READ strict', 'read,strict,write,sloppy'], all);
   assert.ok(Number(await other('TTL timed')) > 0);
 });
 
-test('without a majority the surviving replica answers DBSIZE, except at strict consistency', async () => {
+test('without a majority the surviving replica answers DBSIZE only at sloppy and one', async () => {
   const ring = await SimRing.start({ ...FEW_PARTITIONS, unsharded: [] });
   const ask = ring.pipeline('n1');
   await expect(ask, ['SELECT 7', 'OK'], ['TORC.LEVEL WRITE all', 'read,quorum,write,all'], ['MSET a 1 b 2 c 3', 'OK']);
   for (const id of ['n2', 'n3']) ring.sim(id).crash('process');
-  for (const [level, reply] of Object.entries({ quorum: '3', one: '3', strict: '-UNAVAILABLE' })) {
+  for (const [level, reply] of Object.entries({
+    sloppy: '3',
+    one: '3',
+    quorum: '-UNAVAILABLE',
+    strict: '-UNAVAILABLE',
+  })) {
     await expect(ask, [`TORC.LEVEL READ ${level}`, `read,${level},write,all`], ['DBSIZE', reply]);
   }
 });
