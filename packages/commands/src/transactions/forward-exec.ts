@@ -162,7 +162,7 @@ class ForwardedExec {
     return place;
   }
 
-  /** Lets DBSIZE run after a simple transaction that is not split (rule 5). Returns whether there was one. */
+  /** Lets DBSIZE run after a simple transaction that is not split (rule 5). Returns whether it has a DBSIZE. */
   #detachCounts(): boolean {
     const steps = this.#steps;
     if (this.#maySplit || this.#watched.length > 0 || this.#ringHost.multiOverSlots === 'refuse') return false;

@@ -18,7 +18,7 @@ const MIN_PROTOCOL_TO_SHARD_WITH_ADDITION = 7;
 export interface AdditionSharding {
   /** The unsharded databases to shard in any case. */
   readonly ordered: readonly number[];
-  /** Those to shard only if the ring gets more members than replicas. */
+  /** The databases to shard only if the ring gets more members than replicas. */
   readonly permitted: readonly number[];
   /** The findings of the databases' recorded uses. */
   readonly warnings: readonly string[];

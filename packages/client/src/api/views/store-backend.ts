@@ -118,7 +118,7 @@ export class StoreBackend implements ViewBackend {
         return this.calls.command(call, 'write', firstKey, words);
       });
     } catch (error) {
-      // A node never splits MSETEX. It rejects it where it cannot run it atomically, as in a database with siblings.
+      // MSETEX is never split. A node rejects it if it cannot be atomic, as in a database with siblings.
       if (!(error instanceof TorcError && error.message.startsWith('CROSSSLOT '))) throw error;
       await this.#writeGroups(groups, options);
     }
