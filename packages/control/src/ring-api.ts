@@ -136,6 +136,11 @@ export class RingApi {
     return this.#member.feeds.edit(db, edit, this.#deadlineMs());
   }
 
+  /** Whether a member has announced a lower protocol. */
+  hasMemberBelow(protocol: number): boolean {
+    return this.#member.peers.protocols.anyKnownToLack(protocol);
+  }
+
   /** See `RingFeeds.read`. */
   readFeed(db: number, query: FeedQuery, timeoutMs?: number): Promise<readonly FeedShare[] | RejectedOutcome> {
     return this.#member.feeds.read(db, query, this.#deadlineMs(timeoutMs));

@@ -10,15 +10,21 @@ import { StandaloneNode } from '../../support/standalone-node.ts';
 const FIXTURE = new URL('fixtures/change-feed-1', import.meta.url);
 const NAME_FILE = 'names-0000000001-0';
 
-test('a stored cursor continues, and the stored name file is used', async () => {
-  const cursor = readFileSync(new URL('fixtures/change-feed-1.cursor', import.meta.url), 'utf8').trim();
+function cursorOf(version: number): string {
+  return readFileSync(new URL(`fixtures/change-feed-${version}.cursor`, import.meta.url), 'utf8').trim();
+}
+
+test('stored cursors continue, and the stored name file is used', async () => {
   await using node = await StandaloneNode.start({}, FIXTURE);
   // The entries are older than their retention.
   await node.server.node.feeds.close();
   using client = await RawRespClient.connect(node.port);
   const words = async (...command: string[]): Promise<string> =>
     (replyToText(await client.command(...command)).match(/[^\s[\],"]+/g) ?? []).slice(1).join(' ');
-  assert.equal(await words('TORC.FEED', 'READ', cursor), '1 write b write a write c delete b');
+  assert.equal(await words('TORC.FEED', 'READ', cursorOf(1)), '1 write b write a write c delete b');
+  assert.equal(await words('TORC.FEED', 'READ', cursorOf(1), 'PREFIX', 'c'), '1 write c');
+  assert.equal(await words('TORC.FEED', 'READ', cursorOf(2), 'PREFIX', 'b'), '1 delete b');
+  assert.match(await words('TORC.FEED', 'READ', cursorOf(2)), /another prefix/);
   assert.equal(await words('TORC.RANGE', '', 'NOWAIT'), 'a c');
   assert.ok(readdirSync(node.directory).includes(NAME_FILE));
   assert.deepEqual(

@@ -4,6 +4,7 @@ import { test } from 'node:test';
 import { DiskError } from '@torc/base/errors';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { classesInGeneration } from '@torc/cluster/topology/forks';
+import { decodeFeedCursor } from '@torc/node/feed/feed-page';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { RESTORED_FILE } from '@torc/ring/membership/cluster-files';
 import { TOPOLOGY_FILE } from '@torc/ring/membership/topology-file';
@@ -206,8 +207,11 @@ test('a user sees only readable keys, and cannot stop the feed', async () => {
   const reader = await Reader.start();
   await reader.ask('n1', 'ACL SETUSER app on nopass +@read ~app:* %W~log:*', 'MSET app:1 v log:1 v secret v');
   await reader.ask('n1', 'SET later v');
-  const guess = (prefix: string) =>
-    reader.ask('n1', 'AUTH app x', `TORC.FEED READ ${String(reader.cursor)} PREFIX ${prefix} COUNT 1`);
+  const guess = async (prefix: string) => {
+    const read = `TORC.FEED READ ${String(reader.cursor)} PREFIX ${prefix} COUNT 1`;
+    const [cursor, ...page] = (await reader.ask('n1', 'AUTH app x', read)) as [string, ...PlainReply[]];
+    return [{ ...decodeFeedCursor(Buffer.from(cursor, 'base64url')), scope: undefined }, ...page];
+  };
   assert.deepEqual(await guess('sec'), await guess('sed'));
   assert.equal(await reader.read('n1', 'AUTH app x'), '1,write app:1');
   assert.match(String(await reader.ask('n1', 'AUTH app x', 'TORC.FEED STOP')), /^-NOPERM/);

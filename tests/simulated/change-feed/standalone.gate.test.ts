@@ -34,7 +34,7 @@ class Reader {
   /** Returns the flag `current`, and the events and keys. */
   async read(options = ''): Promise<string> {
     const reply = await this.ask(`TORC.FEED READ ${this.cursor} ${options}`.trim());
-    if (!reply.includes('AQ')) return reply;
+    if (!reply.startsWith('[')) return reply;
     const [cursor = '', ...words] = reply.match(/[^\s[\],"]+/g) ?? [];
     this.cursor = cursor;
     return words.join(' ');
@@ -79,9 +79,11 @@ test('a page ends with the entry that reaches COUNT, and a prefix selects keys',
   const long = Array.from({ length: 100 }, (_, n) => `${n}`.padEnd(1000, '.'));
   for (const command of ['MSET a 1 b 1', 'SET c 1', `MSET ${long.join(' v ')} v`, 'SET ab 1'])
     await reader.ask(command);
+  const first = reader.cursor;
   assert.deepEqual([await reader.read('COUNT 1'), await reader.read('COUNT 1')], ['0 write a write b', '0 write c']);
   assert.equal((await reader.read('COUNT 1')).match(/write/g)?.length, 66);
-  assert.equal(await reader.read('PREFIX a'), '1 write ab');
+  reader.cursor = first;
+  assert.equal(await reader.read('PREFIX a'), '1 write a write ab');
 });
 
 test('retention frees the entries without a reader, and a stop frees everything', async () => {
@@ -219,7 +221,7 @@ test('a wrong cursor or option gets an error that names the cause', async () => 
     [[`TORC.FEED READ ${foreign.cursor}`], /RESYNC the cursor is from another feed/],
     [[read.slice(0, -2)], /ERR invalid cursor/],
     [['TORC.FEED READ é'], /ERR invalid cursor/],
-    [['SELECT 1', read], /ERR the cursor belongs to database 0/],
+    [['SELECT 1', read], /RESYNC the cursor belongs to database 0/],
     [[`${read} COUNT 0`], /ERR COUNT must be/],
     [[`${read} PREFIX`], /ERR syntax error/],
     [['TORC.FEED START KEEP 0'], /ERR KEEP must be/],

@@ -124,6 +124,12 @@ export class CompiledAclRights {
     return (bytes, start, end) =>
       selectors.some((selector) => selector.hasKey(bytes, { start, end, access: KEY_READ_PERMISSION }));
   }
+
+  /** The distinct patterns behind `readable`, sorted. */
+  readablePatterns(database: number): string[] {
+    const selectors = this.#selectors.filter((selector) => selector.hasDatabase(database));
+    return [...new Set(selectors.flatMap((selector) => selector.readablePatterns))].sort();
+  }
 }
 
 /**
@@ -148,6 +154,10 @@ class SelectorRights {
       access,
     }));
     this.#channels = selector.channels.map((pattern) => new Glob(latin1Bytes(pattern)));
+  }
+
+  get readablePatterns(): string[] {
+    return this.#selector.keys.flatMap(({ pattern, access }) => ((access & KEY_READ_PERMISSION) === 0 ? [] : pattern));
   }
 
   get readsAllData(): boolean {

@@ -1,6 +1,6 @@
 /** TORC.FEED: starts, stops and reads the change feed of the selected database (`docs/using/change-feed.md`). */
-import { decodeBase64Url, encodeBase64Url } from '@torc/base/base64url';
-import { decodeFeedCursor, encodeFeedCursor, type FeedCursor, pageOf } from '@torc/node/feed/feed-page';
+import { decodeBase64Url } from '@torc/base/base64url';
+import { decodeFeedCursor, pageOf } from '@torc/node/feed/feed-page';
 import { hasPrefix } from '@torc/node/feed/feed-records';
 import { rejectedOutcome } from '@torc/ring/outcome';
 import type { FeedEdit, FeedQuery } from '@torc/wire/peer/feed-messages';
@@ -11,6 +11,7 @@ import { defineAsyncCommandHandlers } from '../keys/walk.ts';
 import { aclReadableKeyFilter } from '../keys/whole-database.ts';
 import { renderError, renderRejectedRequest, type ReplyRenderer } from '../render.ts';
 import type { ContainerCommandRow } from '../table/row.ts';
+import { cursorText, type FeedSelection, scopeMismatchOf, scopeOf } from './cursor-scope.ts';
 import { PRESENT, readFeedStatus, readShares } from './feed-shares.ts';
 
 const DEFAULT_KEEP_SECONDS = 86_400;
@@ -54,19 +55,15 @@ export const torcFeed: ContainerCommandRow = {
       ...defineAsyncCommandHandlers(info),
     },
     cursor: {
-      summary: 'Returns a cursor for the present.',
-      ...defineAsyncCommandHandlers(async (call) => {
-        const shares = await readShares(call, call.db, PRESENT);
-        if ('outcome' in shares) return renderRejectedRequest(shares);
-        const page = pageOf(call.db, undefined, shares);
-        return typeof page === 'string' ? renderError(ERRORS[page]) : (reply) => reply.value(textOf(page.cursor));
-      }),
+      summary: 'Returns a cursor for the present. READ must use the same PREFIX and LABEL, if either is given.',
+      syntax: '[PREFIX prefix] [LABEL label]',
+      ...defineAsyncCommandHandlers(takeCursor),
     },
     read: {
       summary:
         'Returns the next cursor, 1 if that is current and otherwise 0, and pairs of an event and a key. It never blocks.',
       complexity: 'O(P + N) with P partitions and N changes in the page, including those without the prefix',
-      syntax: 'cursor [PREFIX prefix] [COUNT count:integer]',
+      syntax: 'cursor [PREFIX prefix] [LABEL label] [COUNT count:integer]',
       ...defineAsyncCommandHandlers(read),
     },
   },
@@ -103,18 +100,32 @@ async function info(call: Call): Promise<ReplyRenderer> {
   return (reply) => reply.value({ state, 'keep-seconds': keepSeconds, bytes: sizeBytes, 'age-seconds': ageSeconds });
 }
 
+async function takeCursor(call: Call): Promise<ReplyRenderer> {
+  const options = parseOptions(call, 2, ['prefix', 'label']);
+  if (typeof options === 'string') return renderError(options);
+  const scope = scopeOf(call, call.args.count > 2 ? options : undefined);
+  const shares = await readShares(call, call.db, PRESENT);
+  if ('outcome' in shares) return renderRejectedRequest(shares);
+  const page = pageOf(call.db, undefined, shares);
+  if (typeof page === 'string') return renderError(ERRORS[page]);
+  return (reply) => reply.value(cursorText(call, page.cursor, scope));
+}
+
 async function read(call: Call): Promise<ReplyRenderer> {
   const { db, node } = call;
   const bytes = decodeBase64Url(call.text(2, MAX_CURSOR_CHARS));
   const cursor = bytes && decodeFeedCursor(bytes);
   if (cursor === undefined) return renderError('ERR invalid cursor: pass one from TORC.FEED CURSOR or READ unchanged');
-  if (cursor.db !== db) return renderError(`ERR the cursor belongs to database ${cursor.db}, not to database ${db}`);
-  const options = parseReadOptions(call);
+  const options = parseOptions(call, 3, ['prefix', 'label', 'count']);
   if (typeof options === 'string') return renderError(options);
+  const scope = scopeOf(call, options);
+  const mismatch = scopeMismatchOf(cursor, db, scope);
+  if (mismatch !== undefined) return renderError(`RESYNC ${mismatch}: ${AGAIN}`);
   const isVisible = aclReadableKeyFilter(call);
   // Where a page ends must not reveal whether a hidden key has the prefix.
   const prefix = isVisible === undefined ? options.prefix : PRESENT.prefix;
-  const shares = await readShares(call, db, { after: cursor.places, ...options, prefix, maxBytes: PAGE_BYTES });
+  const query = { after: cursor.places, prefix, maxKeys: options.maxKeys, maxBytes: PAGE_BYTES };
+  const shares = await readShares(call, db, query);
   if ('outcome' in shares) return renderRejectedRequest(shares);
   const page = pageOf(db, cursor, shares, node.probe.planted('feed-ignores-head-ids'));
   if (typeof page === 'string') return renderError(ERRORS[page]);
@@ -122,25 +133,26 @@ async function read(call: Call): Promise<ReplyRenderer> {
     if (event === 'all') return [[event, null]];
     return hasPrefix(key, options.prefix) && isVisible?.(key, 0, key.length) !== false ? [[event, key]] : [];
   });
-  return (reply) => reply.value([textOf(page.cursor), Number(page.isCurrent), changes]);
+  return (reply) => reply.value([cursorText(call, page.cursor, scope), Number(page.isCurrent), changes]);
 }
 
-/** A string result is an error reply. */
-function parseReadOptions(call: Call): Pick<FeedQuery, 'prefix' | 'maxKeys'> | string {
+/** Each of `names` may appear once, from argument `first` on. A string result is an error reply. */
+function parseOptions(
+  call: Call,
+  first: number,
+  names: string[],
+): (FeedSelection & Pick<FeedQuery, 'maxKeys'>) | string {
   const { args, node } = call;
-  let [prefix, maxKeys] = [PRESENT.prefix, DEFAULT_PAGE_KEYS];
-  for (let at = 3; at < args.count; at += 2) {
-    const [start = 0, end = 0] = [args.starts[at + 1], args.ends[at + 1]];
-    const isRepeated = at > 3 && call.isWord(at, 'count') === call.isWord(3, 'count');
-    if (at + 1 === args.count || isRepeated) return SYNTAX_ERROR;
-    if (call.isWord(at, 'count')) maxKeys = call.integer(at + 1) ?? 0;
-    else if (!call.isWord(at, 'prefix')) return SYNTAX_ERROR;
-    else if (end - start > node.limits.keyBytes) return 'ERR the prefix is longer than a key may be';
-    else prefix = Uint8Array.from(args.bytes.subarray(start, end));
+  const options = { prefix: PRESENT.prefix, label: PRESENT.prefix, maxKeys: DEFAULT_PAGE_KEYS };
+  const unused = new Set(names);
+  for (let at = first; at < args.count; at += 2) {
+    const name = names.find((one) => call.isWord(at, one)) ?? '';
+    if (at + 1 === args.count || !unused.delete(name)) return SYNTAX_ERROR;
+    const value = args.bytes.subarray(args.starts[at + 1], args.ends[at + 1]);
+    if (name === 'count') options.maxKeys = call.integer(at + 1) ?? 0;
+    else if (value.length > node.limits.keyBytes) return `ERR the ${name} is longer than a key may be`;
+    else options[name as keyof FeedSelection] = Uint8Array.from(value);
   }
-  return maxKeys < 1 || maxKeys > MAX_PAGE_KEYS ? `ERR COUNT must be from 1 to ${MAX_PAGE_KEYS}` : { prefix, maxKeys };
-}
-
-function textOf(cursor: FeedCursor): string {
-  return encodeBase64Url(encodeFeedCursor(cursor));
+  const { maxKeys } = options;
+  return maxKeys < 1 || maxKeys > MAX_PAGE_KEYS ? `ERR COUNT must be from 1 to ${MAX_PAGE_KEYS}` : options;
 }

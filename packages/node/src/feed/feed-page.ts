@@ -9,8 +9,15 @@ import type { FeedPlace, FeedShare } from '@torc/wire/peer/feed-messages';
 import { decodeChanges, type FeedChange } from './feed-records.ts';
 import { addTotals, type FeedTotals, NO_FEED_TOTALS } from './feed-totals.ts';
 
-const CURSOR_VERSION = 1;
 const CRC_BYTES = 4;
+
+/** Hashes of what selects the changes that a reader gets. 0 means that the cursor is not yet tied to one. */
+export interface FeedScope {
+  /** The prefix and the label. */
+  readonly selection: number;
+  /** The patterns of the keys that the user may read. */
+  readonly rights: number;
+}
 
 export interface FeedCursor {
   readonly db: number;
@@ -18,6 +25,10 @@ export interface FeedCursor {
   readonly ids: number;
   /** In the order of their slot groups. Any other log is read from its start. */
   readonly places: readonly FeedPlace[];
+  /** The sum of the places' checks, which are then 0. In version 1, each place has its own instead. */
+  readonly checks?: number;
+  /** Version 1 has none. */
+  readonly scope?: FeedScope;
 }
 
 export interface FeedPage {
@@ -47,26 +58,47 @@ export function pageOf(
   if (runningLogs < logs) return 'off';
   if (isWhole && ids !== (after?.ids ?? ids) && !ignoresIds) return 'restarted';
   if (shares.some(({ isOvertaken }) => isOvertaken)) return 'overtaken';
-  const all = [...(after?.places ?? []), ...shares.flatMap((share) => share.places)];
+  const found = sumOf(shares.map(({ foundChecks = 0 }) => foundChecks));
+  if (isWhole && found !== (after?.checks ?? found)) return 'restarted';
+  const reached = shares.flatMap((share) => share.places);
+  const all = [...(after?.places ?? []), ...reached];
   const places = [...new Map(all.map((place) => [place.group, place])).values()].sort((a, b) => a.group - b.group);
   const changes = shares.flatMap((share) => decodeChanges(share.changes));
   const firstAll = changes.findIndex(({ event }) => event === 'all');
+  const cursor = { db, ids, ...after, places };
   return {
-    cursor: { db, ids: after?.ids ?? ids, places },
+    // A wrong check in a partial page leaves a difference in the sum, which the next whole page finds.
+    cursor: after?.checks === undefined ? cursor : withSummedChecks(cursor, after.checks - found),
     isCurrent: isWhole && shares.every(({ isCurrent }) => isCurrent),
     changes: changes.filter(({ event }, at) => event !== 'all' || at === firstAll),
   };
 }
 
-export function encodeFeedCursor({ db, ids, places }: FeedCursor): Uint8Array {
+/** Returns the cursor in version 2, which members of release 0.6 cannot read. */
+export function withScope(cursor: FeedCursor, scope: FeedScope): FeedCursor {
+  return { ...withSummedChecks(cursor, cursor.checks ?? 0), scope };
+}
+
+function withSummedChecks(cursor: FeedCursor, others: number): FeedCursor {
+  const checks = sumOf([others, ...cursor.places.map(({ check }) => check)]);
+  return { ...cursor, checks, places: cursor.places.map((place) => ({ ...place, check: 0 })) };
+}
+
+function sumOf(checks: readonly number[]): number {
+  return checks.reduce((sum, check) => (sum + check) >>> 0, 0);
+}
+
+export function encodeFeedCursor({ db, ids, places, checks = 0, scope }: FeedCursor): Uint8Array {
   const writer = new ByteWriter();
-  writer.u8(CURSOR_VERSION);
+  writer.u8(scope === undefined ? 1 : 2);
   writer.varint(db);
-  writer.u32(ids);
+  for (const word of scope === undefined ? [ids] : [ids, checks, scope.selection, scope.rights]) writer.u32(word);
   for (const [at, { group, number, check }] of places.entries()) {
-    writer.varint(group - (places[at - 1]?.group ?? -1));
+    const step = group - (places[at - 1]?.group ?? -1);
+    if (scope !== undefined && step > 1) writer.u8(0);
+    if (scope === undefined || step > 1) writer.varint(step);
     writer.varint(number);
-    writer.u32(check);
+    if (scope === undefined) writer.u32(check);
   }
   writer.u32(crc32c(writer.bytes, 0, writer.end) >>> 0);
   return writer.written;
@@ -78,15 +110,16 @@ export function decodeFeedCursor(bytes: Uint8Array): FeedCursor | undefined {
   if (end <= 0 || readU32(bytes, end) !== crc32c(bytes, 0, end) >>> 0) return undefined;
   const reader: ByteReader = new ByteReader('cursor', bytes, 0, end);
   try {
-    reader.require(reader.u8() === CURSOR_VERSION, 'unknown version');
-    const [db, ids, places] = [reader.varint(), reader.u32(), [] as FeedPlace[]];
+    const [version, db, ids, places] = [reader.u8(), reader.varint(), reader.u32(), [] as FeedPlace[]];
+    reader.require(version === 1 || version === 2, 'unknown version');
+    const added = version === 2 && { checks: reader.u32(), scope: { selection: reader.u32(), rights: reader.u32() } };
     for (let group = -1; !reader.isDone; ) {
-      const step = reader.varint();
+      const step = version === 1 || reader.accept(0) ? reader.varint() : 1;
       group += step;
       reader.require(step > 0 && group < SLOT_GROUP_COUNT, 'the logs are out of order');
-      places.push({ group, number: reader.varint(), check: reader.u32() });
+      places.push({ group, number: reader.varint(), check: version === 1 ? reader.u32() : 0 });
     }
-    return { db, ids, places };
+    return { db, ids, places, ...added };
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
     return undefined;

@@ -31,6 +31,7 @@ export class FeedReader {
   readonly #query: FeedQuery;
   readonly #changes = new ByteWriter();
   #keys = 0;
+  #foundChecks = 0;
   readonly #examined = { entries: 0, bytes: 0 };
   #work = 0;
 
@@ -67,6 +68,7 @@ export class FeedReader {
       isCurrent: read.every(({ number, head }) => number === head.last),
       places: read.flatMap(({ group, number, check }): FeedPlace[] => (number === 0 ? [] : [{ group, number, check }])),
       changes: this.#changes.written,
+      ...(this.#foundChecks !== 0 && { foundChecks: this.#foundChecks }),
     };
   }
 
@@ -77,9 +79,11 @@ export class FeedReader {
       if (number < head.trimmed || number > head.last || (forgetsCheck && number > 0 && number === head.trimmed))
         return false;
       const known = number === head.last ? head.lastCheck : number === head.trimmed ? head.trimmedCheck : undefined;
-      // A cursor taken right after a damaged head was replaced has check 0, and no entry to compare it with.
-      if (known === undefined && log.check === 0) continue;
-      if ((known ?? (await this.#logs.loadEntry(log, number, ({ check }) => check))) !== log.check) return false;
+      // A cursor taken right after a damaged head was replaced has no entry at its place, which counts as check 0.
+      const found = known ?? (await this.#logs.loadEntry(log, number, ({ check }) => check)) ?? 0;
+      if (log.check === 0) this.#foundChecks = (this.#foundChecks + found) >>> 0;
+      else if (found !== log.check) return false;
+      log.check = found;
     }
     return true;
   }

@@ -15,6 +15,7 @@ export interface FeedEdit {
 export interface FeedPlace {
   readonly group: number;
   readonly number: number;
+  /** In a query, 0 has the leader report the check in `foundChecks` instead of comparing it. */
   readonly check: number;
 }
 
@@ -49,6 +50,8 @@ export interface FeedShare {
   readonly places: readonly FeedPlace[];
   /** Encoded as in an entry. */
   readonly changes: Uint8Array;
+  /** The sum of the checks at the query's places that had none, modulo 2^32, unless it is 0. Since protocol 7. */
+  readonly foundChecks?: number | undefined;
 }
 
 export interface EditFeedRequest extends PositionsRequest, FeedEdit {

@@ -128,6 +128,15 @@ export function optional<T>(field: FieldCodec<T>): FieldCodec<T | undefined> {
   };
 }
 
+/** An optional last field without a flag, so that a message without it keeps the layout of an earlier protocol. */
+export function trailing<T>(field: FieldCodec<T>): FieldCodec<T | undefined> {
+  return {
+    bytes: (value) => (value === undefined ? 0 : field.bytes(value)),
+    write: (writer, value) => (value === undefined ? undefined : field.write(writer, value)),
+    read: (reader) => (reader.isDone ? undefined : field.read(reader)),
+  };
+}
+
 /** A u16 count, then the items. */
 export function list<T>(item: FieldCodec<T>, limit: PeerLimitName): FieldCodec<readonly T[]> {
   return {

@@ -15,6 +15,7 @@ import {
   optional,
   struct,
   text,
+  trailing,
   u16,
   u32,
   u53,
@@ -76,6 +77,7 @@ const feedShare = {
   isCurrent: booleanField,
   places: feedPlaces,
   changes: document,
+  foundChecks: trailing(u32),
 };
 /** An exclusive bound is one byte longer than its key. */
 const nameBound = blob('engineKeyBytes');
