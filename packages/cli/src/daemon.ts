@@ -1,7 +1,7 @@
 /** The conventions of a Unix daemon, for `torc start`: running in the background, a pid file and a log file. */
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { accessSync, constants, existsSync, rmSync, statSync, writeFileSync } from 'node:fs';
+import { accessSync, constants, existsSync, realpathSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { dirname } from 'node:path';
 import process from 'node:process';
 import { createInterface } from 'node:readline';
@@ -51,7 +51,10 @@ export function writePidFile(path: string): string | undefined {
     if (errorCodeOf(error) === '') throw error;
     return `pidfile cannot be written: ${(error as Error).message}`;
   }
-  process.once('exit', () => fallbackOnSystemError(undefined, () => rmSync(path)));
+  // A link to the file stays, and so does a device.
+  process.once('exit', () =>
+    fallbackOnSystemError(undefined, () => statSync(path).isFile() && rmSync(realpathSync(path))),
+  );
   return undefined;
 }
 

@@ -1,7 +1,8 @@
 /** The change feed through the CLI and through server-sent events, and after the restore of a checkpoint. */
 import assert from 'node:assert/strict';
-import { readdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, chownSync, lstatSync, readdirSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import process from 'node:process';
 import { test, type TestContext } from 'node:test';
 import { HttpClient, httpPortOf } from '@torc/testkit/clients/http-client';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
@@ -49,6 +50,24 @@ test('torc changes continues from its cursor file, and torc db and the metrics s
   assert.match((await sh('torc changes --cursor-file missing/cursor')).err, /cannot write the cursor file/);
   assert.equal((await sh('torc db unfeed 0')).code, 0);
   assert.match(await ask('TORC.FEED', 'CURSOR'), /NOFEED/);
+});
+
+test('torc changes keeps the link, mode and owner of its cursor file, and lists again for another prefix', async (t) => {
+  const { place, ask, sh } = await start(t);
+  await ask('TORC.FEED', 'START');
+  await ask('MSET', 'shop:eu:1', 'v', 'shop:us:1', 'v');
+  const changes = (prefix: string) => sh(`torc changes --prefix ${prefix} --cursor-file link --no-follow`);
+  await sh('mkdir state && ln -s state/cursor link && echo mine > link.tmp');
+  await changes('shop:eu:');
+  assert.ok(lstatSync(join(place.folder, 'link')).isSymbolicLink());
+  const file = join(place.folder, 'state/cursor');
+  chmodSync(file, 0o664);
+  if (process.getuid?.() === 0) chownSync(file, 1234, 5678);
+  const before = statSync(file);
+  assert.match((await changes('shop:')).text, /listing-begin.*shop:us:1.*listing-end/s);
+  const { mode, uid, gid } = statSync(file);
+  assert.deepEqual([mode, uid, gid], [before.mode, before.uid, before.gid]);
+  assert.deepEqual([(await changes('shop:')).text, (await sh('cat link.tmp; ls state')).text], ['', 'mine\ncursor\n']);
 });
 
 test('a restored checkpoint refuses the cursors from before it', async (t) => {

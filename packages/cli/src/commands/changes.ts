@@ -1,8 +1,10 @@
 /** `torc changes`: follows a database's change feed, and prints it as JSON Lines. */
-import { readFile, rename, writeFile } from 'node:fs/promises';
+import { readFile } from 'node:fs/promises';
 import process from 'node:process';
 import type { ChangePage, KeyChange } from '@torc/client/api/feed-follower';
 import { toJsonBytes } from '@torc/server/bytes-text';
+import { OWNER_ONLY_FILE_MODE } from '@torc/server/process/file-access';
+import { replaceFile } from '@torc/server/process/replace-file';
 import { Command, InvalidArgumentError } from 'commander';
 import { addExamples } from '../command-help.ts';
 import { addDataCommandOptions, type KeyCommandFlags } from '../flags/data-flags.ts';
@@ -24,7 +26,10 @@ export function changesCommand(): Command {
       'Print one line of JSON for each changed key, until you interrupt it. The output begins with a listing of the present keys, between the events "listing-begin" and "listing-end". Such a listing is repeated if the feed cannot name the changes, as after a large FLUSHDB. Start the feed with torc db feed.',
     )
     .option('--prefix <text>', 'print only keys with this prefix')
-    .option('--cursor-file <file>', 'continue where the last run with this file and prefix has ended')
+    .option(
+      '--cursor-file <file>',
+      'continue where the last run with this file has ended, or list again if it had another prefix',
+    )
     .option('--no-follow', 'exit as soon as all changes have been printed, or after 30 s of failures');
   addDataCommandOptions(command);
   addExamples(command, {
@@ -85,8 +90,8 @@ async function readCursor(file: string): Promise<string | undefined> {
 
 async function saveCursor(file: string, cursor: string | undefined): Promise<void> {
   try {
-    await writeFile(`${file}.tmp`, `${cursor ?? ''}\n`, { mode: 0o600 });
-    await rename(`${file}.tmp`, file);
+    // With a fixed suffix, the next run deletes the temporary file of one that was killed.
+    await replaceFile(file, `${cursor ?? ''}\n`, OWNER_ONLY_FILE_MODE, '.torc-partial');
   } catch (error) {
     throw new InvalidArgumentError(`cannot write the cursor file: ${(error as Error).message}`);
   }

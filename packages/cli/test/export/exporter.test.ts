@@ -1,6 +1,6 @@
 /** Tests what the exporter does when a key cannot be read to its end, or when all keys are read again. */
 import assert from 'node:assert/strict';
-import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises';
+import { chmod, mkdtemp, readdir, readFile, rm, stat, symlink, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, test } from 'node:test';
@@ -86,4 +86,19 @@ test('an export does not overwrite a file that is created at its output path whi
     await file.close();
     await rm(path);
   }
+});
+
+test('an export that overwrites keeps the mode of the file, and a link to it', async () => {
+  const [path, link] = [join(folder, 'shared.rdb'), join(folder, 'latest.rdb')];
+  await writeFile(path, 'old');
+  await chmod(path, 0o640);
+  await symlink('shared.rdb', link);
+  for (const name of [path, link]) {
+    const file = await ExportFile.create(name, true);
+    await file.append([Buffer.from(name)]);
+    await file.commit();
+    await file.close();
+    assert.deepEqual([(await stat(path)).mode & 0o777, await readFile(path, 'utf8')], [0o640, name]);
+  }
+  await Promise.all([rm(path), rm(link)]);
 });
