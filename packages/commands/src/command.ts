@@ -248,6 +248,17 @@ export interface BlockingSpec {
    * turn in which `run` first found nothing. It must not write or reply. XREAD replaces `$` with the last ID.
    */
   resolve?(call: Call): CommandArgValues | undefined;
+  /**
+   * Present if the command waits for something other than keys. The result then makes the attempts, on the client's
+   * node, and calls `wake` when another is due. It may keep `call`, which has the client's session.
+   */
+  watch?(call: Call, command: Command, wake: () => void): BlockingWatch;
+}
+
+export interface BlockingWatch {
+  /** Resolves to the reply, or to `undefined` to wait. `isLast` says that the time is up. */
+  attempt(isLast: boolean): Promise<ReplyRenderer | undefined>;
+  close(): void;
 }
 
 /** The functions that execute a command. */

@@ -220,7 +220,7 @@ export async function composeNodeParts(
   const waits = new ClientWaits({ clock: ports.clock, probe: ports.probe, actor, waiters });
   const flushCollector = new FlushedRecordCollector({ ports, engine, pacer, backgroundWriter });
   connectFlushMarks({ ports, engine, recordStore, stamps, flushCollector }, role);
-  const feedDeps = { ports, buckets, clock, engine, pacer, recordStore, stamps, backgroundWriter };
+  const feedDeps = { ports, buckets, clock, engine, pacer, recordStore, stamps, backgroundWriter, waiters, waits };
   const feeds = new ChangeFeeds({ ...feedDeps, random: ports.random.fork('feeds') });
   const flushMarkWriter = new FlushMarkWriter({
     feeds,

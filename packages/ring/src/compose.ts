@@ -340,7 +340,7 @@ function relaysOf(
   return {
     pubsubRelay: new CrossNodePubSubRelay({ clock, stamps, broker, ring, peers, bootId }),
     keyChangeRelay: new RingKeyChangeRelay({ clock, probe, node: parts, ring, peers, leaders, router, bootId }),
-    waitRelay: new BlockingWaitRelay({ clock, node: parts, peers, router, bootId }),
+    waitRelay: new BlockingWaitRelay({ clock, node: parts, peers, ring, router, bootId }),
   };
 }
 

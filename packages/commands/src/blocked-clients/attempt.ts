@@ -1,9 +1,11 @@
 /** Runs one attempt of a blocking command: on this node if it is standalone, and otherwise at the keys' leader. */
 import { RoutedRequestWithCallback, type RequestOutcome, type RequestRole } from '@torc/ring/request';
+import { runInBackground } from '@torc/storage/background-errors';
 import type { Call } from '../call.ts';
 import type { WaitingCall } from '../command-waits.ts';
-import type { Command } from '../command.ts';
+import type { BlockingWatch, Command } from '../command.ts';
 import { execute } from '../execute.ts';
+import { renderException, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { blockingReadLevelIn, writeLevelIn } from '../routing/levels.ts';
 import { encodeBlockingCommandAttempt, leaderExecutionTimeUsOf } from '../routing/wire-format.ts';
@@ -52,6 +54,19 @@ function resumeLocally(call: Call, command: Command, onResult: BlockingAttemptCa
     waiting.cancel();
     onResult(undefined);
   } else tryBlockingCommandLocally(call, command, onResult, waiting);
+}
+
+/** `call` has a session of its own. A watch reads only committed data. */
+export function tryWatch(call: Call, watch: BlockingWatch, isLast: boolean, onResult: BlockingAttemptCallback): void {
+  const { reply, server } = call;
+  const finish = (render: ReplyRenderer | undefined): void => {
+    reply.end = 0;
+    if (render === undefined) reply.value(null);
+    else render(reply);
+    onResult({ reply: reply.bytes.subarray(0, reply.end), waitBatch: 0, tookUs: 0 });
+  };
+  const finished = watch.attempt(isLast).then(finish, (error: unknown) => finish(renderException(error)));
+  void runInBackground(server.clock, finished);
 }
 
 export interface BlockingCommandRoute {

@@ -6,6 +6,7 @@
  * 1. At most one attempt is in progress, and none begins after `end`.
  * 2. The timeout and `end` wait for the outcome of that attempt. If it has found something, that is the reply.
  * 3. The client gets exactly one reply, which is empty after `abandon` unless something was found.
+ * 4. A command without keys has a watch, which replaces the waits. Its reply to a timeout comes from a last attempt.
  */
 import { asciiBytes } from '@torc/base/bytes';
 import type { Timer } from '@torc/base/ports/clock';
@@ -14,6 +15,7 @@ import { runInBackground } from '@torc/storage/background-errors';
 import { argsFromValues, type CommandArgs, copyArgs } from '../args.ts';
 import { awaitedKeys, type BlockingCommand, waitConditionOf } from '../blocking-specs/wait-condition.ts';
 import type { Call } from '../call.ts';
+import type { BlockingWatch } from '../command.ts';
 import { encodeForwardedCommand } from '../routing/wire-format.ts';
 import { isCommandStillBlockedReply, decodeBlockingRetryArgs } from '../routing/empty-attempt.ts';
 import { encodeErrorReply } from '../routing/reply-from-leader-result.ts';
@@ -29,6 +31,7 @@ import {
   type BlockingAttemptResult,
   tryBlockingCommandAtLeader,
   tryBlockingCommandLocally,
+  tryWatch,
 } from './attempt.ts';
 
 /** The limits of one call are published in `docs/reference/limits.md`. */
@@ -76,7 +79,8 @@ export class BlockedCall {
   readonly #call: Call;
   readonly #session: Session;
   readonly #client: BlockedClient;
-  readonly #deadlineMs: number;
+  readonly #watch: BlockingWatch | undefined;
+  #deadlineMs: number;
   readonly #overtakesAttempt: boolean;
   readonly #attemptsTwice: boolean;
   #parts: Part[];
@@ -100,6 +104,7 @@ export class BlockedCall {
     this.#overtakesAttempt = outer.node.probe.planted('timeout-overtakes-take');
     this.#attemptsTwice = outer.node.probe.planted('two-takes-at-once');
     this.#parts = [{ args: this.args, wait: undefined, isDue: true }];
+    this.#watch = command.blocking.watch?.(outer.nested(this.args, outer.db), command, () => this.#wakeWatch());
   }
 
   start(): void {
@@ -110,7 +115,10 @@ export class BlockedCall {
 
   /** Ends the call with `error`, or as a timeout if there is none. */
   end(error?: string): void {
-    this.#endWith(error === undefined ? NULL_ARRAYS[this.#call.reply.protocol] : encodeErrorReply(error));
+    if (error !== undefined) return this.#endWith(encodeErrorReply(error));
+    if (this.#watch === undefined) return this.#endWith(NULL_ARRAYS[this.#call.reply.protocol]);
+    this.#deadlineMs = 0;
+    this.#wakeWatch();
   }
 
   /** Ends the call because its client has closed its side of the connection. */
@@ -151,6 +159,10 @@ export class BlockedCall {
     const onResult: BlockingAttemptCallback = (result) => this.#onResult(part, result);
     call.args = part.args;
     call.origin.isWoken = this.hasWaited;
+    if (this.#watch !== undefined) {
+      this.#begin(part);
+      return tryWatch(call, this.#watch, call.server.clock.monotonicMs() >= this.#deadlineMs, onResult);
+    }
     if (ringHost === undefined) {
       this.#begin(part);
       return tryBlockingCommandLocally(call, this.command, onResult);
@@ -248,7 +260,7 @@ export class BlockedCall {
   #arm(part: Part): void {
     const { db, node, reply } = this.#call;
     if (node.waits.isStopped) this.stop();
-    if (this.#lastReply !== undefined) return;
+    if (this.#lastReply !== undefined || this.#watch !== undefined) return;
     // The body outlives the turn, so it must not keep a shared slab alive.
     part.wait ??= node.waits.open(
       encodeForwardedCommand(part.args, db, reply.protocol).slice(),
@@ -259,6 +271,10 @@ export class BlockedCall {
     else node.waits.arm(part.wait);
   }
 
+  #wakeWatch(): void {
+    if (!this.#isSettled) this.#onWoken(this.#parts[0] as Part);
+  }
+
   #onWoken(part: Part): void {
     part.isDue = true;
     if (!this.#isAttempting || this.#attemptsTwice) this.#proceed();
@@ -267,6 +283,7 @@ export class BlockedCall {
   #settle(result: BlockingAttemptResult): void {
     this.#isSettled = true;
     this.#timer?.cancel();
+    this.#watch?.close();
     for (const { wait } of this.#parts) if (wait !== undefined) this.#call.node.waits.end(wait);
     this.#client.settle(result);
   }

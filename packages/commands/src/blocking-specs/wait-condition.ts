@@ -22,7 +22,8 @@ export function awaitedKeys(command: BlockingCommand, args: CommandArgs): readon
 /** Returns the timeout in ms, or 0 for none. Returns `undefined` if the call runs as an ordinary command. */
 export function blockingTimeoutMsOf(command: BlockingCommand, args: CommandArgs): number | undefined {
   try {
-    return awaitedKeys(command, args).length === 0 ? undefined : command.blocking.timeoutMs(args);
+    const canWait = command.blocking.watch !== undefined || awaitedKeys(command, args).length > 0;
+    return canWait ? command.blocking.timeoutMs(args) : undefined;
   } catch (error) {
     if (!(error instanceof CommandAborted)) throw error;
     return undefined;

@@ -6,13 +6,13 @@ import { type RejectedOutcome, rejectedOutcome } from '@torc/ring/outcome';
 import type { FeedQuery, FeedShare } from '@torc/wire/peer/feed-messages';
 import type { Call } from '../call.ts';
 
-type Host = Pick<Call, 'node' | 'ringHost'>;
+export type FeedHost = Pick<Call, 'node' | 'ringHost'>;
 
 /** Asks only for the heads. */
 export const PRESENT: FeedQuery = { prefix: new Uint8Array(0), maxKeys: 0, maxBytes: 0 };
 
 export async function readShares(
-  { node, ringHost }: Host,
+  { node, ringHost }: FeedHost,
   db: number,
   query: FeedQuery,
   timeoutMs?: number,
@@ -29,7 +29,7 @@ export async function readShares(
 }
 
 export async function readFeedStatus(
-  host: Host,
+  host: FeedHost,
   db: number,
   timeoutMs?: number,
 ): Promise<FeedStatus | RejectedOutcome> {

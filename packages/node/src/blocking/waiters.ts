@@ -17,6 +17,7 @@ import type { EngineKey } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { RecordStore } from '../store/record-store.ts';
 import { KeyReadResultView } from '../store/views.ts';
+import { FeedCondition } from './feed-condition.ts';
 
 /** After this time, the element of a woken waiter that has not taken it is offered to the next waiter. */
 const RESERVED_MS = 50;
@@ -76,6 +77,7 @@ export class Waiters {
   /** The queues by the hash of their key. */
   readonly #queues = new Map<number, Queue[]>();
   readonly #changed = new Set<Queue>();
+  readonly #ofFeeds = new Map<Waiter, FeedCondition>();
   readonly #view = new KeyReadResultView();
   #wakesLeft = 0;
   /** Whether `serve` is running, or will run at the end of the turn. */
@@ -97,6 +99,7 @@ export class Waiters {
       for (const { waiters } of new Set(waiter.queues)) {
         waiters.splice(waiters.findLastIndex(({ since }) => since <= waiter.since) + 1, 0, waiter);
       }
+      if (waiter.interest instanceof FeedCondition) this.#ofFeeds.set(waiter, waiter.interest);
     }
     waiter.isWoken = false;
     this.#release(waiter);
@@ -113,6 +116,17 @@ export class Waiters {
       if (queue.waiters.length === 0) this.#drop(queue);
     }
     waiter.queues = [];
+    this.#ofFeeds.delete(waiter);
+  }
+
+  get anyForFeeds(): boolean {
+    return this.#ofFeeds.size > 0;
+  }
+
+  /** Call when this node has changed a log of the database's feed. See `FeedCondition.note`. */
+  noteFeed(db: number, entry?: Parameters<FeedCondition['note']>[0]): void {
+    for (const [{ queues }, condition] of this.#ofFeeds)
+      if (condition.db === db && condition.note(entry)) this.#examineSoon(queues[0] as Queue);
   }
 
   /** Call when any key of the database may have been deleted. */
@@ -177,6 +191,7 @@ export class Waiters {
   #wake(waiter: Waiter): void {
     this.#wakesLeft -= 1;
     waiter.isWoken = true;
+    this.#ofFeeds.get(waiter)?.reset();
     waiter.wake();
   }
 

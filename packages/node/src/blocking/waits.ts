@@ -5,11 +5,13 @@
  * 1. An armed wait is renewed every `WAIT_RENEWAL_INTERVAL_MS`, and registered again when its keys have another leader.
  *    This repairs every lost message, and covers the changes that are not writes, such as an expiry or a rollback.
  * 2. A wait is woken at most once for each call of `arm`.
+ * 3. A wait for a change feed is registered at every reachable member, and woken when those change.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { EngineKey } from '@torc/storage/key';
 import type { BlockingWaitRequest } from '@torc/wire/peer/wait-messages';
+import { FeedCondition } from './feed-condition.ts';
 import { type WaitCondition, Waiter, type Waiters } from './waiters.ts';
 
 export const WAIT_RENEWAL_INTERVAL_MS = 1000;
@@ -38,8 +40,8 @@ export class ClientWait implements BlockingWaitRequest {
   readonly waiter: Waiter;
   /** @internal */
   readonly owner: BlockingWaitListener;
-  /** @internal The node at which the wait is registered. */
-  at: number | undefined;
+  /** @internal The nodes at which the wait is registered. */
+  at: readonly number[] = [];
   /** @internal */
   renewedMs = 0;
   /** @internal */
@@ -66,6 +68,8 @@ export interface BlockingWaitTransport {
   stamp(): number;
   /** Returns the node to register at, if there is one now, or `scattered` if the keys are in several partitions. */
   leaderOf(keys: readonly EngineKey[]): number | 'scattered' | undefined;
+  /** Returns this node and the reachable members, or `undefined` if one of them cannot wait for a feed. */
+  feedMembers(): readonly number[] | undefined;
   register(at: number, wait: BlockingWaitRequest): void;
   end(at: number, wait: BlockingWaitRequest): void;
 }
@@ -109,12 +113,12 @@ export class ClientWaits {
 
   arm(wait: ClientWait): void {
     wait.isArmed = true;
-    this.#register(wait, this.#leaderOf(wait), this.#deps.clock.monotonicMs());
+    this.#register(wait, this.#nodesOf(wait) ?? [], this.#deps.clock.monotonicMs());
   }
 
   end(wait: ClientWait): void {
     wait.isArmed = false;
-    this.#withdraw(wait);
+    this.#register(wait, [], 0);
     this.#heldBytes -= sizeOf(wait);
     this.#waits.delete(wait.wait);
     if (this.#waits.size > 0) return;
@@ -129,7 +133,7 @@ export class ClientWaits {
 
   /** Call when a node has lost or refused its waiters. They are registered again with the next check. */
   lostBy(node: number, waits: Iterable<ClientWait> = this.#waits.values()): void {
-    for (const wait of waits) if (wait.at === node) wait.at = undefined;
+    for (const wait of waits) wait.at = wait.at.filter((one) => one !== node);
   }
 
   stop(): void {
@@ -137,23 +141,29 @@ export class ClientWaits {
     for (const wait of this.#waits.values()) wait.owner.stopped();
   }
 
-  #leaderOf({ waiter }: ClientWait): ReturnType<BlockingWaitTransport['leaderOf']> {
-    return this.link === undefined ? this.#deps.actor : this.link.leaderOf(waiter.interest.keys);
+  /** Returns `undefined` if no registration can cover the wait. */
+  #nodesOf({ waiter: { interest } }: ClientWait): readonly number[] | undefined {
+    if (this.link === undefined) return [this.#deps.actor];
+    if (interest instanceof FeedCondition) return this.link.feedMembers();
+    const leader = this.link.leaderOf(interest.keys);
+    if (leader === 'scattered') return undefined;
+    return leader === undefined ? [] : [leader];
   }
 
-  #register(wait: ClientWait, leader: ReturnType<BlockingWaitTransport['leaderOf']>, nowMs: number): void {
-    if (leader !== wait.at) this.#withdraw(wait);
-    if (typeof leader !== 'number') return;
-    wait.at = leader;
+  /** Also withdraws the wait from all other nodes. */
+  #register(wait: ClientWait, nodes: readonly number[], nowMs: number): void {
+    const { actor, waiters } = this.#deps;
+    for (const node of wait.at) {
+      if (nodes.includes(node)) continue;
+      if (node === actor) waiters.remove(wait.waiter);
+      else this.link?.end(node, wait);
+    }
+    wait.at = nodes;
     wait.renewedMs = nowMs;
-    if (leader === this.#deps.actor) this.#deps.waiters.arm(wait.waiter);
-    else this.link?.register(leader, wait);
-  }
-
-  #withdraw(wait: ClientWait): void {
-    if (wait.at === this.#deps.actor) this.#deps.waiters.remove(wait.waiter);
-    else if (wait.at !== undefined) this.link?.end(wait.at, wait);
-    wait.at = undefined;
+    for (const node of nodes) {
+      if (node === actor) waiters.arm(wait.waiter);
+      else this.link?.register(node, wait);
+    }
   }
 
   #checkLater(): void {
@@ -169,11 +179,11 @@ export class ClientWaits {
     this.#timer = undefined;
     for (const wait of Array.from(this.#waits.values())) {
       if (!wait.isArmed) continue;
-      const leader = this.#leaderOf(wait);
-      // The node has become a ring, or the database has become sharded. The owner's next take divides the keys.
-      if (leader === 'scattered') wait.wake();
-      else if (leader !== wait.at || nowMs - wait.renewedMs >= WAIT_RENEWAL_INTERVAL_MS)
-        this.#register(wait, leader, nowMs);
+      const nodes = this.#nodesOf(wait);
+      const hasMoved = nodes?.length !== wait.at.length || nodes.some((node, index) => node !== wait.at[index]);
+      // Without nodes, the owner's next attempt divides keys that are now in several partitions, or polls a feed.
+      if (nodes === undefined || (hasMoved && wait.waiter.interest instanceof FeedCondition)) wait.wake();
+      else if (hasMoved || nowMs - wait.renewedMs >= WAIT_RENEWAL_INTERVAL_MS) this.#register(wait, nodes, nowMs);
     }
     this.#checkLater();
   }

@@ -10,6 +10,7 @@ import { FeedLogs } from './feed-logs.ts';
 import { FeedReader } from './feed-reader.ts';
 import { EMPTY_LOG, type LogId } from './feed-records.ts';
 import { FeedSpaceGuard } from './feed-space-guard.ts';
+import { FeedTail, type ReadTail } from './feed-tail.ts';
 import { type FeedStatus, feedStatusOf } from './feed-totals.ts';
 import { FeedTrimmer } from './feed-trimmer.ts';
 import { FeedWriter } from './feed-writer.ts';
@@ -24,6 +25,7 @@ export class ChangeFeeds {
   readonly #deps: FeedDeps;
   readonly #logs: FeedLogs;
   readonly #trimmer: FeedTrimmer;
+  readonly #tails = new Map<number, FeedTail>();
 
   constructor(deps: FeedDeps) {
     this.#deps = deps;
@@ -66,6 +68,19 @@ export class ChangeFeeds {
     for (let group = first; group <= (isOneLog ? first : last); group += 1) this.#editHead({ db, group }, edit);
     if (edit.action === 'renew') ports.probe.reached('feed: renewed');
     this.#trimmer.hasten();
+    this.#deps.waiters.noteFeed(db);
+  }
+
+  /** Do not keep the result unless it has a reader. */
+  tailOf(db: number): FeedTail | undefined {
+    return this.#tails.get(db);
+  }
+
+  /** The caller must add a reader at once. */
+  openTail(db: number, read: ReadTail): FeedTail {
+    const tail = this.#tails.get(db) ?? new FeedTail(this.#deps, db, read, () => this.#tails.delete(db));
+    this.#tails.set(db, tail);
+    return tail;
   }
 
   /** See `FeedReader`. */

@@ -3,6 +3,8 @@ import type { Clock } from '@torc/base/ports/clock';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type { Random } from '@torc/base/ports/random';
 import type { Engine } from '@torc/storage/engine';
+import type { Waiters } from '../blocking/waiters.ts';
+import type { ClientWaits } from '../blocking/waits.ts';
 import type { BackgroundWorkPacer } from '../pacing/background-work-pacer.ts';
 import type { BackgroundWriter } from '../store/background-writer.ts';
 import type { KeyWriteSignal } from '../store/key-write-signal.ts';
@@ -18,5 +20,7 @@ export interface FeedDeps {
   readonly engine: Engine;
   readonly pacer: BackgroundWorkPacer;
   readonly backgroundWriter: BackgroundWriter;
+  readonly waiters: Waiters;
+  readonly waits: ClientWaits;
   readonly recordStore: { readonly keyWrites: KeyWriteSignal; readonly running: RunningCommand };
 }

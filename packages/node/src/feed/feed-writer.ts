@@ -17,7 +17,7 @@ import { type EngineKey, FIRST_COLLECTION_PAGE_BUCKET } from '@torc/storage/key'
 import type { KeyWriteCause } from '../store/key-write-signal.ts';
 import type { FeedDeps } from './feed-deps.ts';
 import type { FeedLogs } from './feed-logs.ts';
-import { EMPTY_LOG, type FeedEvent, type LogHead, type LogId, writeChange } from './feed-records.ts';
+import { decodeChanges, EMPTY_LOG, type FeedEvent, type LogHead, type LogId, writeChange } from './feed-records.ts';
 
 /** An entry ends with the name that takes it beyond this size. */
 const ENTRY_BYTES = 64 * 1024;
@@ -140,11 +140,20 @@ export class FeedWriter {
       const entryBytes = this.#logs.putEntry(changes, last, entry);
       recordStore.running.wrote(entryBytes);
       sizeBytes += entryBytes;
+      if (this.#deps.waiters.anyForFeeds) this.#tellWaiters(changes.db, entry.changes);
     }
     this.appendedEntries += last - head.last;
     const { id, keepSeconds, trimmed, trimmedCheck } = head;
     const oldestMs = trimmed === head.last ? timeMs : head.oldestMs;
     this.#logs.putHead(changes, { id, keepSeconds, trimmed, trimmedCheck, last, lastCheck, sizeBytes, oldestMs });
+  }
+
+  /** A woken reader's read waits for the commit. */
+  #tellWaiters(db: number, encoded: Uint8Array): void {
+    const changes = decodeChanges(encoded);
+    const isAll = changes.some(({ event }) => event === 'all');
+    const keys = changes.map(({ key }) => key);
+    this.#deps.waiters.noteFeed(db, isAll ? undefined : { sizeBytes: encoded.length, keys });
   }
 
   /** It may block on the disk. An unreadable head is replaced by a stopped one, so that readers get an error. */

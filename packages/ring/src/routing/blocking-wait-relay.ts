@@ -13,6 +13,7 @@ import type {
   BlockingWaitRequest,
   WakeWaitersMessage,
 } from '@torc/wire/peer/wait-messages';
+import { FeedCondition } from '@torc/node/blocking/feed-condition';
 import { Waiter } from '@torc/node/blocking/waiters';
 import {
   LEADER_CHANGE_POLL_INTERVAL_MS,
@@ -27,10 +28,12 @@ import type { Router } from './router.ts';
 
 const LAPSE_MS: number = 3 * WAIT_RENEWAL_INTERVAL_MS;
 
+const PROTOCOL_OF_FEED_WAITS = 7;
+
 /** No further wait is added to a message once its commands reach this size. */
 const MESSAGE_BYTES: number = 512 * 1024;
 
-export interface BlockingWaitRelayDeps extends PickNodeDependencies<'clock' | 'peers'> {
+export interface BlockingWaitRelayDeps extends PickNodeDependencies<'clock' | 'peers' | 'ring'> {
   readonly node: Pick<NodeParts, 'identity' | 'stamps' | 'waiters' | 'waits'>;
   readonly router: Pick<Router, 'partitionAt' | 'routes'>;
   readonly bootId: number;
@@ -89,6 +92,16 @@ export class BlockingWaitRelay implements BlockingWaitTransport {
     return typeof partition === 'number' ? this.#deps.router.routes.to(partition) : partition;
   }
 
+  feedMembers(): readonly number[] | undefined {
+    const { peers, ring } = this.#deps;
+    const others = ring.topology.members.flatMap(({ actor }) =>
+      peers.isConnected(actor) && !peers.isDown(actor) ? actor : [],
+    );
+    return others.every((actor) => peers.protocols.has(actor, PROTOCOL_OF_FEED_WAITS))
+      ? [ring.actor, ...others]
+      : undefined;
+  }
+
   register(at: number, wait: BlockingWaitRequest): void {
     const outgoing = this.#outgoingTo(at);
     outgoing.waits.push(wait);
@@ -126,14 +139,15 @@ export class BlockingWaitRelay implements BlockingWaitTransport {
   }
 
   #newRemoteWaiter(node: number, { wait, since, body }: BlockingWaitRequest): RemoteWaiter | undefined {
-    const interest = this.#runner?.interestOf(body);
+    const interest = this.#runner && (FeedCondition.decode(body) ?? this.#runner.interestOf(body));
     if (interest === undefined) return undefined;
     const waiter = new Waiter(interest, since, () => void this.#outgoingTo(node).woken.push(wait));
     return { node, wait, waiter, renewedMs: 0 };
   }
 
-  /** Refuses a waiter, and returns false, unless this node leads its keys. */
+  /** Refuses a waiter, and returns false, unless this node leads its keys. Any member may append to a feed. */
   #keepsIfLeader(name: string, { node, wait, waiter }: RemoteWaiter): boolean {
+    if (waiter.interest instanceof FeedCondition) return true;
     const leader = this.leaderOf(waiter.interest.keys);
     if (leader === this.#deps.node.identity.actor) return true;
     this.#removeWaiter(name);
@@ -165,7 +179,7 @@ export class BlockingWaitRelay implements BlockingWaitTransport {
     for (const id of woken) node.waits.find(id)?.wake();
     for (const { wait: id, leader } of refused) {
       const wait = node.waits.find(id);
-      if (wait?.at !== from) continue;
+      if (wait?.at.includes(from) !== true) continue;
       const partition = this.#partitionOf(wait.waiter.interest.keys);
       if (typeof partition === 'number') router.routes.heard(partition, leader, from);
       node.waits.lostBy(from, [wait]);

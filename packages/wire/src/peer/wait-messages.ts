@@ -6,7 +6,7 @@ export interface BlockingWaitRequest {
   readonly wait: number;
   /** The timestamp at which the client began to wait, which orders the waiters of a key: u53. */
   readonly since: number;
-  /** The blocking command, encoded like a forwarded command. */
+  /** The blocking command, encoded like a forwarded command, or since protocol 7 a `FeedCondition`. */
   readonly body: Uint8Array;
 }
 
