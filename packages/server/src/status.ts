@@ -1,6 +1,7 @@
 /**
  * The JSON reply of TORC.STATUS, read by `torc status`, `torc ring` and starting members. Field names are public API.
  */
+import type { FeedCut } from '@torc/node/feed/feed-space-guard';
 import type { KeyIndexStatus } from '@torc/storage/key-index/key-index';
 import type { MemberAddress } from '@torc/base/address';
 import type { CertificateDaysLeft } from '@torc/commands/admin/admin-server';
@@ -46,6 +47,10 @@ export interface EngineStatus {
   readonly keyIndexes?: readonly KeyIndexStatus[];
   /** The large databases that an index would save from repeated scans. Absent if there are none. */
   readonly unindexedScans?: readonly number[];
+  /** The feeds that this node has had shortened in the last ten minutes. Absent if there are none. */
+  readonly feedCuts?: readonly FeedCut[];
+  /** Present while the disk keeps the caches below their budgets. */
+  readonly cacheDiskLimitBytes?: number;
 }
 
 export interface NodeStatus {

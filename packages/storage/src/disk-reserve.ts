@@ -109,6 +109,19 @@ export class DiskReserve {
     }
   }
 
+  /** Frees half of the file while `work` runs. If that half no longer fits afterwards, the next write finds out. */
+  async lend<T>(work: () => Promise<T>): Promise<T> {
+    if (this.#heldBytes === 0) return work();
+    this.#heldBytes = this.#trimTo(Math.ceil(this.wantedBytes / 2));
+    this.mayGrow = false;
+    try {
+      return await work();
+    } finally {
+      this.#hold(this.#heldBytes);
+      if (this.mayGrow) this.grow();
+    }
+  }
+
   /** Deletes the reserve. Returns whether it existed. */
   release(): boolean {
     this.#isReleased = true;

@@ -98,29 +98,6 @@ test('the other partitions are read while one has no leader, but no page is curr
   assert.deepEqual([rest[0], first.length + rest.length], ['1', keys.length + 2]);
 });
 
-test('a feed is shortened before it fills the disk of a follower, but not while it is too small to matter', async () => {
-  const reader = await Reader.start();
-  const { ring } = reader;
-  const leader = ring.leader('k') as string;
-  const { disk, running } = ring.sim(ring.replicas('k').find((id) => id !== leader) as string);
-  const cursors: PlainReply[] = [];
-  disk.freeBytes = () => 100_000;
-  for (let n = 0; n < 8; n += 1) {
-    cursors.push(await reader.ask(leader, 'TORC.FEED CURSOR'));
-    await reader.ask(leader, ...Array<string>(10).fill(`SET ${'k'.repeat(1000)} v`));
-    await ring.world.pass(2000);
-  }
-  const overtaken = async () => {
-    const replies = await ring.pipeline(leader)(...cursors.map((cursor) => `TORC.FEED READ ${String(cursor)}`));
-    return replies.map((reply) => Number(String(reply).startsWith('-RESYNC'))).join('');
-  };
-  assert.equal(await overtaken(), '00000000');
-  disk.freeBytes = () => 70_000;
-  await ring.world.pass(8000);
-  assert.match(await overtaken(), /^1+0+$/);
-  assert.deepEqual([running.node.engine.isFull, running.node.feeds.spaceGuard.isShortening], [false, false]);
-});
-
 test('a cursor from before a restore or an accepted loss is refused', async () => {
   const reader = await Reader.start({ unsharded: [] });
   const { ring } = reader;

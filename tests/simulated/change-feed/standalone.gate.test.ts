@@ -113,17 +113,19 @@ test('on a nearly full disk, only the older half of the largest feed is deleted,
   const reader = await Reader.start();
   const { disk, scheduler } = reader.world;
   await reader.ask('SELECT 1', 'TORC.FEED START', 'SET small v');
+  const key = Array.from({ length: 60_000 }, () => reader.world.random.below(36).toString(36)).join('');
   for (let n = 0; n < 10; n += 1) {
-    await reader.ask(`SET ${'k'.repeat(10_000)} v`);
+    await reader.ask(`SET ${key} v`);
     await scheduler.runFor(10_000);
   }
   await scheduler.runFor(200_000);
+  await scheduler.settle(reader.world.node.engine.reclaimer.emptyLog());
   disk.freeBytes = () => 90_000;
   await scheduler.runFor(60_000);
   assert.deepEqual([reader.storedEntries, reader.world.node.engine.valueCount(feedBucketOf(1))], [5, 1024 + 1]);
 });
 
-test('a full disk frees the entries, and a refused write is not named', async () => {
+test('a full disk keeps a small feed, and a refused write is not named', async () => {
   const reader = await Reader.start(3600, { engine: { reserveBytes: 1 << 16 } });
   const { disk, scheduler } = reader.world;
   await reader.ask('SET k v');
@@ -132,8 +134,8 @@ test('a full disk frees the entries, and a refused write is not named', async ()
   reader.world.fill(0);
   assert.match(await reader.ask(`SET large ${'x'.repeat(1 << 20)}`), /DISKFULL/);
   await scheduler.runFor(3000);
-  assert.deepEqual([reader.storedEntries, await reader.read()], [0, '1']);
-  assert.match(await reader.ask(`TORC.FEED READ ${early}`), /RESYNC/);
+  assert.deepEqual([reader.storedEntries, await reader.read()], [1, '1']);
+  assert.match(await reader.ask(`TORC.FEED READ ${early}`), /write/);
   disk.capacityBytes = Infinity;
   await scheduler.runFor(5000);
   await reader.ask('SET later v');

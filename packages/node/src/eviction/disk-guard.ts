@@ -122,12 +122,14 @@ export class DiskGuard {
     const { engine, ports } = this.#deps;
     const { compactor } = engine.parts;
     ports.probe.reached('eviction: compacts for space');
-    this.isCompacting = compactor.isUrgent = true;
+    this.isCompacting = true;
     try {
-      await engine.flush();
-      await compactor.compactFully({ liveShare: Math.max(liveShare, MIN_FREED_SHARE) });
+      await engine.reclaimer.urgently(async () => {
+        await engine.flush();
+        await compactor.compactFully({ liveShare: Math.max(liveShare, MIN_FREED_SHARE) });
+      });
     } finally {
-      this.isCompacting = compactor.isUrgent = false;
+      this.isCompacting = false;
       this.#leftBytes = Number.NaN;
     }
   }

@@ -52,6 +52,9 @@ const BACKLOG = { throttles: 0.04, stalls: 0.08 };
 const CATCH_UP_SLICE_MS = 8;
 const MAX_DELAY_MS = 500;
 
+/** Eviction keeps a full cache above this fraction of its limit. */
+const NEAR_LIMIT = 0.9;
+
 /** The fraction of `--memory` for the `AccessSketch`. Published in `docs/reference/limits.md`. */
 const SKETCH_SHARE = 1 / 32;
 /** The half-life of a key's read count, as a multiple of the idle time at which keys are currently evicted. */
@@ -149,6 +152,21 @@ export class Evictor {
   /** Merges the settings of a majority of the ring into this node's. Resolves to false if too few have replied. */
   async readSettings(): Promise<boolean> {
     return (await this.#ring?.readSettings()) ?? true;
+  }
+
+  /**
+   * The size to which this node's disk limits the caches, if they have reached it. Undefined if that is no surprise:
+   * the limit is above their budgets, or they have none and the limit is above the size of a memtable.
+   */
+  get diskLimitBytes(): number | undefined {
+    const { actor, engine } = this.#deps;
+    const isLimited = this.#ledger.pools.some(({ budget, usages }) => {
+      const { bytes = 0, limitBytes = Infinity } = usages.get(actor) ?? {};
+      return (
+        limitBytes < (budget.maxBytes || engine.parts.tables.options.memtableBytes) && bytes >= NEAR_LIMIT * limitBytes
+      );
+    });
+    return isLimited && this.#disk.limitBytes < Infinity ? Math.floor(this.#disk.limitBytes) : undefined;
   }
 
   budgetReport(): BudgetReport {

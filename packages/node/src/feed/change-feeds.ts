@@ -32,7 +32,7 @@ export class ChangeFeeds {
     this.#logs = new FeedLogs(deps.engine);
     this.writer = new FeedWriter(deps, this.#logs);
     this.#trimmer = new FeedTrimmer(deps, this.#logs, this.writer);
-    this.spaceGuard = new FeedSpaceGuard(deps, this.#logs, (db, seconds) => this.#trimmer.shorten(db, seconds));
+    this.spaceGuard = new FeedSpaceGuard(deps, this.#logs, (db, beforeMs) => this.#trimmer.cut(db, beforeMs));
   }
 
   /** Whether this node stores records of any feed. */
@@ -59,8 +59,9 @@ export class ChangeFeeds {
 
   /** Edits the heads of a partition, within one of its log entries. Throws a `Refusal` before the first write. */
   edit({ db, first, last }: SlotGroupRange, edit: FeedEdit): void {
-    const { engine, ports } = this.#deps;
-    if (edit.action === 'shorten') return this.#trimmer.shorten(db, edit.keepSeconds);
+    const { clock, engine, ports } = this.#deps;
+    if (edit.action === 'shorten')
+      return this.#trimmer.cut(db, edit.beforeMs ?? clock.wallMs() - edit.keepSeconds * 1000);
     if (edit.action === 'start') engine.admit(false);
     else if (!this.#logs.exist(db)) return;
     // One new id is enough to invalidate the cursors.

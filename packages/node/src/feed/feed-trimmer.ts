@@ -3,8 +3,8 @@
  * (`docs/internals/change-feed.md`).
  *
  * 1. Entries are deleted in order. The head keeps the check of the last deleted one, so a cursor there stays valid.
- * 2. In a stopped log and on a full disk, every entry counts as old. A stopped log's head goes with its last entry.
- * 3. A node that is short of space can shorten the retention of one round (`feed-space-guard.ts`).
+ * 2. In a stopped log, every entry counts as old. A stopped log's head goes with its last entry.
+ * 3. A node that is short of space can have one round delete the entries before a time (`feed-space-guard.ts`).
  * 4. The work shares the time slices of background expiry, but takes a step in every turn while the node appends
  *    entries faster than it deletes them.
  */
@@ -57,8 +57,8 @@ export class FeedTrimmer {
   /** While `FeedWriter.appendedEntries` exceeds this, the node appends faster than it trims. */
   #matchedEntries = 0;
   #sliceBeganMs = 0;
-  /** By database, the shortened retention in seconds of the current round, and of the next. */
-  #shortened = { current: new Map<number, number>(), next: new Map<number, number>() };
+  /** By database, the time before which the current round deletes all entries, and that of the next round. */
+  #cuts = { current: new Map<number, number>(), next: new Map<number, number>() };
 
   constructor(deps: FeedDeps, logs: FeedLogs, writer: Pick<FeedWriter, 'appendedEntries'>) {
     this.#deps = deps;
@@ -71,7 +71,7 @@ export class FeedTrimmer {
     const { clock } = this.#deps.ports;
     if (this.#isClosed) return;
     this.#timer = clock.setTimer(TICK_MS, () => {
-      if (this.#deps.engine.isFull || clock.monotonicMs() >= this.#dueMs)
+      if (clock.monotonicMs() >= this.#dueMs)
         this.#round ??= runInBackground(
           clock,
           this.#runRound().finally(() => (this.#round = undefined)),
@@ -85,9 +85,9 @@ export class FeedTrimmer {
     this.#dueMs = 0;
   }
 
-  shorten(db: number, keepSeconds: number): void {
-    const { next } = this.#shortened;
-    next.set(db, Math.min(keepSeconds, next.get(db) ?? Infinity));
+  cut(db: number, beforeMs: number): void {
+    const { next } = this.#cuts;
+    next.set(db, Math.max(beforeMs, next.get(db) ?? 0));
     this.hasten();
   }
 
@@ -104,7 +104,7 @@ export class FeedTrimmer {
     this.#sliceBeganMs = ports.clock.monotonicMs();
     this.#dueMs = this.#sliceBeganMs + MAX_ROUND_INTERVAL_MS;
     this.#confirmedMs = undefined;
-    this.#shortened = { current: this.#shortened.next, next: new Map() };
+    this.#cuts = { current: this.#cuts.next, next: new Map() };
     this.#matchedEntries = this.#writer.appendedEntries;
     for (const { db } of buckets) {
       for (let group = 0; group < SLOT_GROUP_COUNT && this.#logs.exist(db) && !this.#isClosed; group += 1) {
@@ -141,12 +141,11 @@ export class FeedTrimmer {
   /** Resolves to whether it has made progress. */
   async #step(log: LedLog, head: LogHead): Promise<boolean> {
     const { backgroundWriter, clock, engine, ports } = this.#deps;
-    const keepSeconds = Math.min(head.keepSeconds, this.#shortened.current.get(log.db) ?? Infinity);
-    const keepMs = engine.isFull ? 0 : keepSeconds * 1000;
+    const [keepMs, cutMs] = [head.keepSeconds * 1000, this.#cuts.current.get(log.db) ?? 0];
     const nowMs = clock.wallMs();
     // An entry from a clock that was far ahead would keep all later ones.
     const isOldAt = (passedMs: number, timeMs: number): boolean =>
-      keepMs === 0 || timeMs < passedMs - keepMs || timeMs > nowMs + head.keepSeconds * 1000;
+      keepMs === 0 || timeMs < Math.max(passedMs - keepMs, cutMs) || timeMs > nowMs + keepMs;
     const isDue = head.trimmed < head.last ? isOldAt(nowMs, head.oldestMs) : head.keepSeconds === 0;
     if (!isDue || !this.#mayWrite(log)) return false;
     const passedMs = keepMs === 0 ? 0 : await (this.#confirmedMs ??= backgroundWriter.scope.confirmTime(nowMs));
@@ -157,7 +156,7 @@ export class FeedTrimmer {
     if (current?.trimmed !== head.trimmed || current.keepSeconds !== head.keepSeconds) return false;
     const hasEffect = step.trimmed > head.trimmed || (step.oldestMs ?? 0) !== head.oldestMs || head.keepSeconds === 0;
     if (!hasEffect || !backgroundWriter.write(log.partition, () => this.#apply(log, current, step))) return false;
-    ports.probe.reached(keepMs < head.keepSeconds * 1000 ? 'feed: trimmed for lack of space' : 'feed: trimmed');
+    ports.probe.reached(head.oldestMs < cutMs ? 'feed: trimmed for lack of space' : 'feed: trimmed');
     await this.#pace(step.entries.length);
     return true;
   }

@@ -11,7 +11,7 @@ import { FeedRenewal } from './feed-renewal.ts';
 
 const RENEWING = 'the feed is being restarted after a loss of writes: try again';
 
-/** The timeout of a request to shorten a feed. The next check of the disk repeats a request that has failed. */
+/** The timeout of a request to shorten a feed. The guard repeats a request that has failed. */
 const SHORTEN_WITHIN_MS = 2000;
 
 export class RingFeeds {
@@ -25,9 +25,11 @@ export class RingFeeds {
     this.#renewal = new FeedRenewal(deps, (db, deadlineMs) =>
       this.edit(db, { action: 'renew', keepSeconds: 0 }, deadlineMs),
     );
-    deps.node.feeds.spaceGuard.shorten = (db, keepSeconds) => {
+    deps.node.feeds.spaceGuard.cut = (db, beforeMs) => {
+      const keepSeconds = Math.max(1, Math.ceil((deps.node.wallMs() - beforeMs) / 1000));
+      const exact = deps.peers.protocols.anyKnownToLack(7) ? {} : { beforeMs };
       const deadlineMs = deps.clock.monotonicMs() + SHORTEN_WITHIN_MS;
-      void runInBackground(deps.clock, this.edit(db, { action: 'shorten', keepSeconds }, deadlineMs));
+      void runInBackground(deps.clock, this.edit(db, { action: 'shorten', keepSeconds, ...exact }, deadlineMs));
     };
     sources.serve('edit-feed', (ask, deadlineMs) => this.#serveEdit(ask, deadlineMs));
     sources.serve('read-feed', (ask, deadlineMs) => this.#serveRead(ask, deadlineMs));

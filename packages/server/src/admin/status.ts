@@ -40,7 +40,8 @@ export function nodeStatusOf(
   host: AdminRingAccess | undefined,
   sizes: MemoryAndDiskUsage = { residentBytes: info.residentBytes(), space: info.diskSpace.measure() },
 ): NodeStatus {
-  const { engine } = node.figures();
+  const { engine, cacheDiskLimitBytes } = node.figures();
+  const feedCuts = node.feeds.spaceGuard.recentCuts;
   const tls = info.certificateDays();
   const unindexedScans = node.unindexedScans.databases;
   const [unfinishedRestore, finishedRestore] = [unfinishedRestoreOf(node.engine), finishedRestoreOf(node.engine)];
@@ -73,6 +74,8 @@ export function nodeStatusOf(
       isDiskFull: engine.diskFull,
       ...(engine.keyIndexes.length > 0 && { keyIndexes: engine.keyIndexes }),
       ...(unindexedScans.length > 0 && { unindexedScans }),
+      ...(feedCuts.length > 0 && { feedCuts }),
+      ...(cacheDiskLimitBytes !== undefined && { cacheDiskLimitBytes }),
     },
     timeMs: node.wallMs(),
     clockAheadMs: node.clockAheadMs(),
@@ -82,15 +85,18 @@ export function nodeStatusOf(
   };
   if (host === undefined) return status;
   const ring = host.ring.status();
-  const places: Record<string, MemberAddress> = {};
-  for (const { node: name } of ring.members) {
-    const place = host.placeOf(name);
-    if (place !== undefined) {
-      places[name] = { host: place.host, respPort: place.respPort, peerPort: place.peerPort };
-    }
-  }
+  const places = placesOf(host, ring.members);
   const changes = host.ring.growth.list().filter(({ endedMs }) => endedMs === null);
   return { ...status, flags: sharedFlagsOf(node, info, host), places, ring, ...(changes.length > 0 && { changes }) };
+}
+
+function placesOf(host: AdminRingAccess, members: readonly { readonly node: string }[]): Record<string, MemberAddress> {
+  const places: Record<string, MemberAddress> = {};
+  for (const { node } of members) {
+    const place = host.placeOf(node);
+    if (place !== undefined) places[node] = { host: place.host, respPort: place.respPort, peerPort: place.peerPort };
+  }
+  return places;
 }
 
 function sharedFlagsOf(node: TorcNode, info: ServerInfo, host: AdminRingAccess): Record<string, string> {

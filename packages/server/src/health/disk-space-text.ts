@@ -1,7 +1,7 @@
 /** Describes to operators what takes up a node's disk, and how to free it. */
 import { basename } from 'node:path';
 import { quotedText } from '@torc/base/json-text';
-import { sizeText } from '@torc/base/quantity-text';
+import { durationText, sizeText } from '@torc/base/quantity-text';
 import { type DiskSpace, SPACE_KINDS, type SpaceKind } from '../directory/disk-space.ts';
 import type { NodeStatus } from '../status.ts';
 
@@ -78,8 +78,21 @@ export function lastingSpaceNotes(node: string, status: NodeStatus): string[] {
   return lastingFindingsOf(status.space).map(({ text }) => `on ${node}, ${text}`);
 }
 
+export function diskSpaceWarnings(node: string, status: NodeStatus): string[] {
+  const { feedCuts = [], cacheDiskLimitBytes } = status.engine;
+  const warnings = feedCuts.map(({ db, beforeMs }) => {
+    const age = durationText(Math.max(0, (status.timeMs ?? beforeMs) - beforeMs) / 1000);
+    return `${node} ran short of disk space, so the change feed of database ${db} has lost the entries older than ${age}, and readers that were further behind list all keys again: add disk space, or lower --keep`;
+  });
+  if (cacheDiskLimitBytes !== undefined)
+    warnings.push(
+      `${node} has disk space for only ${sizeText(cacheDiskLimitBytes)} of cached data, so keys are evicted early: add disk space, or lower the budget`,
+    );
+  return [...warnings, ...lastingSpaceWarnings(node, status)];
+}
+
 /** Warns before the disk is full, if the operator could at least double the free space. */
-export function diskSpaceWarnings(node: string, { space, engine }: NodeStatus): string[] {
+function lastingSpaceWarnings(node: string, { space, engine }: NodeStatus): string[] {
   if (space === undefined || space.freeBytes === null || engine.isDiskFull) return [];
   const findings = lastingFindingsOf(space);
   if (findings.reduce((sum, { kind }) => sum + space.bytes[kind], 0) <= space.freeBytes) return [];

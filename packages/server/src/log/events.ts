@@ -508,7 +508,16 @@ export const EVENTS = {
   'feed-shortened': {
     level: 'warn',
     text: 'change feeds nearly fill the disk: deleting their older entries early; lower --keep, or add disk space',
-    fields: {},
+    fields: {
+      db: 'database',
+      bytes: 'uncompressed size of the deleted entries',
+      beforeMs: 'time of the oldest entry that is kept',
+    },
+  },
+  'cache-limited-by-disk': {
+    level: 'warn',
+    text: 'too little disk space for the caches: evicting keys early; lower the budget, or add disk space',
+    fields: { limitBytes: 'live data for which the disk has space' },
   },
   'disk-failed': {
     level: 'fatal',

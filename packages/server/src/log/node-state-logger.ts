@@ -27,8 +27,8 @@ const POLL_MS = 250;
 const IDLE_POLLS = 4;
 /** The disk must have free space for this long before the recovery is logged. */
 const DISK_RECOVERY_MS = 5000;
-/** The event `feed-shortened` is logged again only after this long without a shortening. */
-const SHORTENING_MS = 600_000;
+/** The event `cache-limited-by-disk` is logged again only after this long without that limit. */
+const CACHE_LIMIT_MS = 600_000;
 /**
  * The start of write throttling is logged once the storage engine's write pressure ratio reaches this value. The end of
  * throttling is logged after writes have been unthrottled for `UNTHROTTLED_MS`.
@@ -53,9 +53,8 @@ const LEADERLESS_MS = 3000;
 const SLOPPY_MS = 5000;
 
 export interface NodeStatsSource {
-  figures(): Pick<NodeStats, 'engine'>;
+  figures(): Pick<NodeStats, 'engine' | 'feedCuts' | 'cacheDiskLimitBytes'>;
   clockAheadMs(): number;
-  readonly feeds: { readonly spaceGuard: { readonly isShortening: boolean } };
 }
 
 export type RingStateSource = Pick<
@@ -87,7 +86,9 @@ export class NodeStateLogger {
   readonly #moves: ReplicaMoveLogger;
   readonly #changes: MembershipChangeLogger;
   readonly #full = new DebouncedCondition(DISK_RECOVERY_MS);
-  readonly #shortening = new DebouncedCondition(SHORTENING_MS);
+  readonly #cacheLimit = new DebouncedCondition(CACHE_LIMIT_MS);
+  /** By database, the size of the feed's cuts that have been logged. */
+  readonly #cutBytes = new Map<number, number>();
   readonly #throttled = new DebouncedCondition(UNTHROTTLED_MS);
   readonly #sloppy = new DebouncedCondition(SLOPPY_MS);
   #sloppyCommands = 0;
@@ -125,9 +126,9 @@ export class NodeStateLogger {
 
   /** Polls immediately. Also called when the state is known to have changed. */
   poll(): void {
-    this.#pollEngine(this.#node.figures().engine);
-    if (this.#shortening.update(this.#node.feeds.spaceGuard.isShortening, this.#clock.monotonicMs()) === 'began')
-      this.#log.emit('feed-shortened', {});
+    const figures = this.#node.figures();
+    this.#pollEngine(figures.engine);
+    this.#pollSpaceGuards(figures);
     this.#pollClocks(this.#node.clockAheadMs());
     if (this.#ring === undefined) return;
     this.#idlePolls = this.#isJoined && this.#ring.isIdle ? this.#idlePolls + 1 : 0;
@@ -149,6 +150,16 @@ export class NodeStateLogger {
     if (slowed === 'began') {
       this.#log.emit('writes-slowed', { pressure: Number(pressure.toFixed(2)), frozenMemtables, runs });
     } else if (slowed !== undefined) this.#log.emit('writes-free', { slowedMs: slowed });
+  }
+
+  #pollSpaceGuards({ feedCuts, cacheDiskLimitBytes: limitBytes }: ReturnType<NodeStatsSource['figures']>): void {
+    for (const { db, beforeMs, totalBytes } of feedCuts) {
+      const bytes = totalBytes - (this.#cutBytes.get(db) ?? 0);
+      if (bytes > 0) this.#log.emit('feed-shortened', { db, bytes, beforeMs });
+      this.#cutBytes.set(db, totalBytes);
+    }
+    if (this.#cacheLimit.update(limitBytes !== undefined, this.#clock.monotonicMs()) === 'began')
+      this.#log.emit('cache-limited-by-disk', { limitBytes: limitBytes ?? 0 });
   }
 
   #pollClocks(aheadMs: number): void {

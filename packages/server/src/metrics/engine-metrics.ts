@@ -35,6 +35,10 @@ export const ENGINE_METRICS: readonly Metric[] = defineMetrics({
     read: ({ eviction }) =>
       eviction.budgets.map(({ db, liveBytes }) => [{ budget: String(db ?? 'maxmemory') }, liveBytes ?? 0]),
   },
+  torc_budget_limited_by_disk: {
+    help: "1 while keys are evicted early, because this node's disk is too small for the budgets.",
+    read: ({ cacheDiskLimitBytes }) => Number(cacheDiskLimitBytes !== undefined),
+  },
   torc_collector_freed_pages_total: {
     help: 'Pages of deleted or trimmed collections that this node has freed in the background. In a ring, only leaders count them.',
     read: ({ collector }) => collector.freedPages,
@@ -52,6 +56,14 @@ export const ENGINE_METRICS: readonly Metric[] = defineMetrics({
     help: 'Age of the oldest entry of the change feed in the partitions that this node leads, or 0.',
     labels: ['db'],
     read: ({ feeds }) => [...feeds].map(([db, { ageSeconds }]): Sample => [{ db: String(db) }, ageSeconds ?? 0]),
+  },
+  torc_feed_shortened_bytes_total: {
+    help: 'Uncompressed size of the entries of change feeds that were deleted early because this node was short of disk space.',
+    labels: ['db'],
+    read: ({ feeds, feedCuts }) =>
+      [...new Set([...feeds.keys(), ...feedCuts.map(({ db }) => db)])].map(
+        (db): Sample => [{ db: String(db) }, feedCuts.find((cut) => cut.db === db)?.totalBytes ?? 0],
+      ),
   },
   torc_flush_pending_databases: {
     help: 'Databases in which this node still stores records that FLUSHDB or FLUSHALL has deleted.',

@@ -19,16 +19,16 @@ describe('logging of node conditions', () => {
   let lines: LogLines;
   let engine: Partial<EngineFigures>;
   let clockAheadMs = 0;
-  const spaceGuard = { isShortening: false };
+  let guards: Omit<ReturnType<NodeStatsSource['figures']>, 'engine'>;
   const node: NodeStatsSource = {
-    feeds: { spaceGuard },
-    figures: () => ({ engine: engine as EngineFigures }),
+    figures: () => ({ engine: engine as EngineFigures, ...guards }),
     clockAheadMs: () => clockAheadMs,
   };
   beforeEach(() => {
     scheduler = new Scheduler();
     lines = new LogLines();
     engine = WELL;
+    guards = { feedCuts: [], cacheDiskLimitBytes: undefined };
   });
 
   function watch(ring?: RingStateSource): void {
@@ -117,13 +117,21 @@ describe('logging of node conditions', () => {
     assert.deepEqual(lines.take(), [{ event: 'peer-lost', peer: 'n2' }]);
   });
 
-  test('logs once that feeds are shortened, although it happens repeatedly', async () => {
+  test('logs each cut of a feed, and once that the disk limits the caches', async () => {
     watch();
-    for (const isShortening of [true, false, true, false]) {
-      spaceGuard.isShortening = isShortening;
+    for (const [totalBytes, cacheDiskLimitBytes] of [
+      [10, 7],
+      [10, undefined],
+      [15, 8],
+    ] as const) {
+      guards = { feedCuts: [{ db: 2, beforeMs: 1, totalBytes }], cacheDiskLimitBytes };
       await scheduler.runFor(10_000);
     }
-    assert.deepEqual(lines.take(), [{ event: 'feed-shortened' }]);
+    assert.deepEqual(lines.take(), [
+      { event: 'feed-shortened', db: 2, bytes: 10, beforeMs: 1 },
+      { event: 'cache-limited-by-disk', limitBytes: 7 },
+      { event: 'feed-shortened', db: 2, bytes: 5, beforeMs: 1 },
+    ]);
   });
 
   test('logs a clock that was set back, and members whose clocks differ by a second or more', async () => {

@@ -80,6 +80,8 @@ export class Compactor {
   #dropTimer: Timer | undefined;
   /** Set while space is about to run out. Compaction then has no rate limit. */
   isUrgent = false;
+  /** Set while so little space is left that compaction may take nearly all of it. */
+  usesLastSpace = false;
   #isDiskFull = false;
   readonly #spaceBudget: CompactionSpaceBudget;
   /**
@@ -371,7 +373,7 @@ export class Compactor {
     const { memtables, options } = this.#context;
     // A flush ends the segment, and is due after `logBytes`.
     const segmentBytes = Math.min(options.segmentBytes, options.logBytes);
-    return memtables.usedBytes + (this.#isDiskFull ? 2 * options.aheadBytes : segmentBytes);
+    return memtables.usedBytes + (this.#isDiskFull || this.usesLastSpace ? 2 * options.aheadBytes : segmentBytes);
   }
 
   /** Estimates the fraction of the values in tables that no newer table deletes or replaces. */

@@ -11,10 +11,14 @@
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
+import type { Disk } from '@torc/base/ports/disk';
 import { logSegmentFileName, logSegmentNumbers } from '../commit-log/names.ts';
+import { estimateRangeBytes } from '../compaction/range-size.ts';
+import type { DiskReserve } from '../disk-reserve.ts';
+import { CHECKPOINTS_DIRECTORY } from '../maintenance/checkpoint.ts';
 import type { Compactor } from './compactor.ts';
 import { type GarbageEstimate, estimateTableGarbage } from './measure-garbage.ts';
-import { minGarbageBytesToReclaim } from './space-budget.ts';
+import { freeDiskBytes, minGarbageBytesToReclaim } from './space-budget.ts';
 import { isStorageFailure, type BackgroundContext } from './background-context.ts';
 
 const CHECK_INTERVAL_MS = 5000;
@@ -54,9 +58,11 @@ export interface SpaceReclaimerCommitLogPort {
 export class SpaceReclaimer {
   readonly #context: BackgroundContext;
   readonly #compactor: Compactor;
+  readonly #reserve: DiskReserve;
   readonly #log: SpaceReclaimerCommitLogPort;
   #timer: Timer | undefined;
   #running: Promise<void> | undefined;
+  #urgentWork: Promise<unknown> = Promise.resolve();
   /** The total bytes written to the commit log, as of the last check for reclaimable space. */
   #checkedBytes = 0;
   /**
@@ -69,9 +75,13 @@ export class SpaceReclaimer {
   /** The garbage that the last sample found, plus all bytes that compaction had freed by then. */
   #foundBytes = 0;
 
-  constructor(context: BackgroundContext, compactor: Compactor, log: SpaceReclaimerCommitLogPort) {
-    this.#context = context;
-    this.#compactor = compactor;
+  constructor(
+    parts: { readonly tables: BackgroundContext; readonly compactor: Compactor; readonly reserve: DiskReserve },
+    log: SpaceReclaimerCommitLogPort,
+  ) {
+    this.#context = parts.tables;
+    this.#compactor = parts.compactor;
+    this.#reserve = parts.reserve;
     this.#log = log;
   }
 
@@ -114,10 +124,60 @@ export class SpaceReclaimer {
     await this.#log.releaseUnused();
   }
 
+  /**
+   * Empties the log if a flush fits on the disk. Resolves to the space that a later flush and a full compaction would
+   * free.
+   */
+  async flushAndMeasure(): Promise<number> {
+    const { disk, isClosed, versionSet } = this.#context;
+    const flushAndMeasure = async (): Promise<number> => {
+      await this.#log.releaseUnused();
+      if (!isClosed() && this.#unflushedBytes() < freeDiskBytes(disk)) await this.emptyLog();
+      const garbage = isClosed() ? undefined : await this.#measure();
+      const logBytes = Math.max(0, this.logFileBytes() - this.#unflushedBytes() - this.#context.options.aheadBytes);
+      const holeBytes = versionSet.liveBytes - estimateRangeBytes(versionSet.current.runs, { from: new Uint8Array(0) });
+      return Math.max(0, holeBytes) + (garbage?.flushedBytes ?? 0) + (garbage?.unflushedBytes ?? 0) + logBytes;
+    };
+    return (await this.urgently(flushAndMeasure)) ?? 0;
+  }
+
+  /** Runs a full compaction without a rate limit, if `garbageBytes` is worth it. */
+  async compactUrgently(garbageBytes: number): Promise<void> {
+    const { options, versionSet } = this.#context;
+    if (garbageBytes < minGarbageBytesToReclaim(options) / 2) return;
+    const liveShare = Math.max(0, 1 - garbageBytes / Math.max(versionSet.liveBytes, 1));
+    await this.urgently(() => this.#compactor.compactFully({ liveShare }));
+  }
+
+  /**
+   * Runs work that frees space, one at a time and without a rate limit. Such work writes before it frees, so on a
+   * nearly full disk it borrows from the reserve. Resolves to `undefined` if the disk fails, or if the engine closes.
+   */
+  urgently<T>(work: () => Promise<T>): Promise<T | undefined> {
+    const { disk, isClosed, options } = this.#context;
+    const compactor = this.#compactor;
+    const done = this.#urgentWork.then(async () => {
+      if (isClosed()) return undefined;
+      compactor.isUrgent = true;
+      try {
+        const isTight = freeDiskBytes(disk) < Math.max(this.#reserve.wantedBytes, 2 * options.segmentBytes);
+        // The files of a checkpoint stay, so the space would not come back.
+        compactor.usesLastSpace = isTight && !hasCheckpoints(disk);
+        return await (compactor.usesLastSpace ? this.#reserve.lend(work) : work());
+      } catch (error) {
+        if (!isStorageFailure(error)) throw error;
+        return undefined;
+      } finally {
+        compactor.isUrgent = compactor.usesLastSpace = false;
+      }
+    });
+    return (this.#urgentWork = done);
+  }
+
   /** Cancels the next check and waits for a running one to finish. */
   async close(): Promise<void> {
     this.#timer?.cancel();
-    await this.#running;
+    await Promise.all([this.#running, this.#urgentWork]);
   }
 
   async #check(): Promise<void> {
@@ -188,13 +248,22 @@ export class SpaceReclaimer {
     await this.emptyLog();
   }
 
+  #unflushedBytes(): number {
+    const { active, frozen } = this.#context.memtables;
+    return [active, ...frozen].reduce((sum, held) => sum + held.memtable.liveBytes, 0);
+  }
+
   #isLogExcessive(): boolean {
-    const { memtables, options, isClosed } = this.#context;
-    const liveBytes = [memtables.active, ...memtables.frozen].reduce((sum, held) => sum + held.memtable.liveBytes, 0);
+    const { options, isClosed } = this.#context;
+    const liveBytes = this.#unflushedBytes();
     // The total size of the log files above which the log is shrunk. It includes the space that the log preallocates
     // (`aheadBytes`). Freeing that space would be pointless, because the log would allocate it again.
     const limitBytes =
       Math.max(LOG_EXCESS * liveBytes, liveBytes + minGarbageBytesToReclaim(options)) + options.aheadBytes;
     return !isClosed() && this.logFileBytes() > limitBytes;
   }
+}
+
+function hasCheckpoints(disk: Disk): boolean {
+  return disk.list('').includes(CHECKPOINTS_DIRECTORY) && disk.list(CHECKPOINTS_DIRECTORY).length > 0;
 }

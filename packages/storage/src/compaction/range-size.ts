@@ -30,6 +30,12 @@ export function estimateRangeBytes(runs: readonly SortedRun[], range: KeyRange):
   return bytes;
 }
 
+/** Like `estimateRangeBytes`, but never too low. */
+export function maxRangeBytes(runs: readonly SortedRun[], range: KeyRange): number {
+  const sizeOf = (run: SortedRun): number => Math.min(run.bytes, estimateRangeBytes([run], range) + RESOLUTION_BYTES);
+  return runs.reduce((sum, run) => sum + sizeOf(run), 0);
+}
+
 /**
  * Estimates the size of a range that lies within one index partition of each run, where `estimateRangeBytes` returns 0.
  * Its entries are assumed to be of average size.

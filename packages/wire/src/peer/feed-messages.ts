@@ -9,6 +9,10 @@ export interface FeedEdit {
   readonly action: (typeof FEED_ACTIONS)[number];
   /** The retention, a positive u32. `start` stores it, and `shorten` uses it for one trimming round. */
   readonly keepSeconds: number;
+  /**
+   * Since protocol 7. With it, `shorten` deletes the entries from before this time, whatever the leader's clock says.
+   */
+  readonly beforeMs?: number | undefined;
 }
 
 /** The last entry that a reader has of a slot group's log. */

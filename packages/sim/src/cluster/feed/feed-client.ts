@@ -6,11 +6,12 @@ import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import type { SimRandom } from '../../random.ts';
 import { bytesToText } from '../buckets.ts';
 import type { ClusterWorld } from '../cluster-world.ts';
+import type { ReportedCuts } from './reported-cuts.ts';
 
 const TRANSIENT_ERROR = /^(UNKNOWN|UNAVAILABLE|TIMEOUT|OVERLOADED|LEVEL|DISKFULL|OOM|DAMAGED|IOERR|STOPPED)/;
 
 /** The events that may invalidate any cursor, as the probe counts them. */
-const CAUSES = ['feed: trimmed for lack of space', 'feed: renewed', 'feed: a damaged head stops its log'];
+const CAUSES = ['feed: renewed', 'feed: a damaged head stops its log'];
 
 /** An event may take this long to reach every leader and reader. */
 const CAUSE_LASTS_MS = 60_000;
@@ -21,6 +22,7 @@ export interface FeedRun {
   readonly violations: string[];
   /** The number of times that the operator has begun or finished stopping a feed. It is odd in between. */
   stops: number;
+  readonly reportedCuts: ReportedCuts;
 }
 
 /** What was known when a cursor last stood for the present. */
@@ -105,11 +107,12 @@ export class FeedClient {
   }
 
   #judge({ code, text }: ErrorReply, age: CursorAge): void {
-    const { keepSeconds, violations, world } = this.#run;
+    const { keepSeconds, reportedCuts, violations, world } = this.#run;
     world.probe.reached(`judged: ${code} of a feed`);
     const fastestMs = world.scheduler.nowMs() + this.#sampleClocks();
     const slowestMs = Math.min(age.slowestClockMs, world.scheduler.nowMs() + this.#slowestOffsetMs);
-    const isOld = code === 'RESYNC' && fastestMs - slowestMs > keepSeconds * 1000;
+    const isOld =
+      code === 'RESYNC' && slowestMs < Math.max(fastestMs - keepSeconds * 1000, reportedCuts.beforeMs(this.db));
     if (!isOld && this.#causeCount() === age.causes)
       violations.push(`a reader of database ${this.db} gets an error without a cause: ${text}`);
   }

@@ -7,6 +7,7 @@ import type { ClusterPlan } from '../plan.ts';
 import { CopyKeeper } from './copy-keeper.ts';
 import { EntryChecker, succeeds } from './entry-checker.ts';
 import type { FeedRun } from './feed-client.ts';
+import { ReportedCuts } from './reported-cuts.ts';
 
 const KEEP_SECONDS = [20, 600, 86_400, 86_400];
 const STOP_CHANCE = 0.002;
@@ -28,7 +29,13 @@ export class FeedWorkload {
     ];
     if (databases.length === 1) databases.push(SIBLING_VALUES_DB);
     this.#plan = plan;
-    this.#run = { world, keepSeconds: random.pick(KEEP_SECONDS), violations: [], stops: 0 };
+    this.#run = {
+      world,
+      keepSeconds: random.pick(KEEP_SECONDS),
+      violations: [],
+      stops: 0,
+      reportedCuts: new ReportedCuts(world),
+    };
     this.#random = random;
     this.#keepers = databases.map((db) => new CopyKeeper(this.#run, db, random.fork(`copy ${db}`)));
   }
@@ -48,7 +55,7 @@ export class FeedWorkload {
 
   /** Call when the ring has healed. */
   async checkFinalState(): Promise<string[]> {
-    const { violations, world } = this.#run;
+    const { reportedCuts, violations, world } = this.#run;
     for (const keeper of this.#keepers) {
       const wanted = keeper.passedAudits + 2;
       let polls = 0;
@@ -59,6 +66,7 @@ export class FeedWorkload {
       await world.settle(keeper.run(wait, true));
       if (keeper.passedAudits < wanted) violations.push(`the copy of database ${keeper.client.db} does not converge`);
     }
+    reportedCuts.close();
     return [...new Set(violations)].map((what) => `change feed: ${what}`);
   }
 
