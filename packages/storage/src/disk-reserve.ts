@@ -32,6 +32,8 @@ export class DiskReserve {
   #isReleased = false;
   /** Whether the file exists, and is below its maximum size. */
   mayGrow = false;
+  /** The engine's latest error for lack of space. Undefined once the file has been restored. */
+  lastError: DiskError | undefined;
 
   /**
    * `dataBytes` returns the size of the tables and memtables. It must be at least the uncompressed size of the keys,
@@ -76,9 +78,11 @@ export class DiskReserve {
         if (this.#isReleased) return false;
       }
       this.#hold(wantedBytes);
+      this.lastError = undefined;
       return true;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
+      this.lastError = error;
       this.release();
       return false;
     }
@@ -102,6 +106,7 @@ export class DiskReserve {
       return true;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
+      this.lastError = error;
       // After any other failure, such as a lack of file descriptors, the next write tries again.
       return error.code !== 'full';
     } finally {

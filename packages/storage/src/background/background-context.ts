@@ -55,7 +55,7 @@ export interface BackgroundContext {
   /** Called when the log segments below `floor` are no longer needed. */
   readonly logFreed: (floor: number) => void;
   /** Called when a job ran out of disk space. */
-  readonly full: () => void;
+  readonly full: (error: DiskError) => void;
   /** Called when a job failed, whether temporarily or permanently. */
   readonly failed: (error: Error) => void;
 }

@@ -104,7 +104,7 @@ export class Flusher {
         if (isClosed()) return;
         this.#context.failed(error);
         probe.reached('flush-failed');
-        if (error instanceof DiskError && error.code === 'full') this.#context.full();
+        if (error instanceof DiskError && error.code === 'full') this.#context.full(error);
         this.#retry?.cancel();
         this.#retry = this.#context.clock.setTimer(RETRY_MS, () => this.#context.inBackground(this.wake()));
         return;

@@ -1,4 +1,5 @@
 /** The I/O interfaces (ports), options and listener of the commit log. */
+import type { DiskError } from '@torc/base/errors';
 import { Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { LogFilePorts } from './log-file.ts';
@@ -9,7 +10,7 @@ export interface LogPorts extends LogFilePorts {
   /** Obsolete segment files that can be recycled. */
   readonly olderSegments?: SegmentRecycler;
   /** Called when the disk is full, to release the space reserve. Returns whether a retry may succeed. */
-  readonly makeRoom?: () => boolean;
+  readonly makeRoom?: (error: DiskError) => boolean;
 }
 
 /** The engine options that the log uses. */

@@ -176,5 +176,5 @@ export class LogRollover {
 
 /** If `error` is a full disk, releases the space reserve and returns whether a retry may succeed. */
 export function releaseDiskReserveIfFull(error: unknown, ports: Pick<LogPorts, 'makeRoom'>): boolean {
-  return error instanceof DiskError && error.code === 'full' && ports.makeRoom?.() === true;
+  return error instanceof DiskError && error.code === 'full' && ports.makeRoom?.(error) === true;
 }
