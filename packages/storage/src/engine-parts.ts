@@ -28,6 +28,7 @@ import { MemtableSet } from './memtable/memtable-set.ts';
 import type { EngineOptions } from './options.ts';
 import { GlobalKeyFilter } from './filter/global-key-filter.ts';
 import { BlockStore } from './read/block-store.ts';
+import { DeletedRanges } from './read/deleted-ranges.ts';
 import { PointLookup } from './read/lookup.ts';
 import { recoverEngine, type RecoveredEngine } from './recovery.ts';
 import { DiskReserve } from './disk-reserve.ts';
@@ -69,6 +70,7 @@ export interface EngineParts {
   readonly state: Map<number, number>;
   readonly counts: LiveKeyCounts;
   readonly slotCounts: SlotKeyCounts;
+  readonly deletedRanges: DeletedRanges;
   readonly dropping: WriteBarrierDuringKeyRemoval;
   readonly expiries: ExpiryIndex;
   /**
@@ -149,6 +151,7 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
     state,
     counts,
     slotCounts: new SlotKeyCounts(),
+    deletedRanges: new DeletedRanges(),
     dropping: new WriteBarrierDuringKeyRemoval(),
     expiries: new ExpiryIndex(memtables, versionSet, blocks),
     tables: context,

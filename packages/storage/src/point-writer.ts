@@ -3,13 +3,21 @@
  * cache and the flush marks (`docs/internals/write-path.md`). Callers use it through `Engine`.
  */
 import { COLLECTION_RECORD_FORMAT_VERSION } from '@torc/base/record/codec';
+import { isSoleTombstone } from '@torc/base/record/encoded-record';
 import type { RecordPatchView } from '@torc/base/record/patch';
 import type { CommitLog } from './commit-log/commit-log.ts';
 import { KEY_COUNT_UNCHANGED } from './commit-log/entry.ts';
 import { FORMAT_VERSION_WITH_FEEDS } from './commit-log/frame.ts';
 import type { DirectoryFormat } from './directory-format.ts';
 import type { EngineParts } from './engine-parts.ts';
-import { isFeedBucket, type EngineKey, isFlushMarkBucket, KEY_PREFIX_BYTES } from './key.ts';
+import {
+  type EngineKey,
+  FIRST_COLLECTION_PAGE_BUCKET,
+  isFeedBucket,
+  isFlushMarkBucket,
+  KEY_PREFIX_BYTES,
+  readBucketFromKeyPrefix,
+} from './key.ts';
 import type { LiveBytesReporter } from './live-bytes.ts';
 import type { Memtable } from './memtable/memtable.ts';
 import {
@@ -66,6 +74,8 @@ export class PointWriter {
     if (this.#parts.dropping.any || isFlushMarkBucket(key.bucket)) return false;
     if (!this.memtable.overwrite(key, from, end, this.#log.openBatch)) return false;
     if (from.getUint8(key.end) === COLLECTION_RECORD_FORMAT_VERSION) this.#format.allowRecord(from, key.end);
+    if (this.#flushMarks.any && this.#parts.deletedRanges.isActive)
+      this.#noteForListings(this.memtable.find(key), key.bucket);
     this.#log.append(KEY_COUNT_UNCHANGED, from, key.start - KEY_PREFIX_BYTES, key.end, end);
     return true;
   }
@@ -87,6 +97,7 @@ export class PointWriter {
     const stored = concernsFlush ? this.#noteForFlush(ref, key, view, change) : change;
     this.#log.append(stored, words, memtable.keyAt(ref), recordAt, end);
     memtable.publish(ref, key, view.ref, batch);
+    if (this.#parts.deletedRanges.isActive) this.#noteForListings(ref, key.bucket);
     this.publishedRecords += 1;
     if (stored !== KEY_COUNT_UNCHANGED) {
       this.#parts.counts.count(key.bucket, stored, batch);
@@ -99,6 +110,15 @@ export class PointWriter {
     const mayBeCached = view.from >= RECORD_FROM_RECORD_CACHE || view.from === RECORD_NOT_FOUND;
     if (mayBeCached && this.#parts.records.count > 0) this.#parts.records.remove(key, key.hash);
     this.liveBytes?.published(memtable, ref, key, change, oldBytes ?? view.end - view.start);
+  }
+
+  /** Call for each write that may give a key a value. An overwrite does so only if a flush has hidden the old one. */
+  #noteForListings(ref: number, bucket: number): void {
+    const { memtable } = this;
+    const [bytes, recordAt] = [memtable.bytesOf(ref), memtable.recordAt(ref)];
+    if (isFlushMarkBucket(bucket)) this.#parts.deletedRanges.clear();
+    else if (bucket < FIRST_COLLECTION_PAGE_BUCKET && !isSoleTombstone(bytes, recordAt))
+      this.#parts.deletedRanges.onValueWritten(bytes, memtable.keyAt(ref), recordAt);
   }
 
   /**
@@ -125,6 +145,8 @@ export class PointWriter {
     this.#log.appendPatch(words, memtable.keyAt(ref), recordAt, patch);
     this.liveBytes?.beforePatch(memtable, ref);
     const patched = memtable.patch(ref, patch, this.#log.openBatch);
+    if (this.#parts.deletedRanges.isActive)
+      this.#noteForListings(patched, readBucketFromKeyPrefix(memtable.bytesOf(patched), memtable.keyAt(patched)));
     if (patched !== ref) this.#parts.compactor.replaced.records += 1;
     this.publishedRecords += 1;
     this.liveBytes?.patched(memtable, patched, patch.sizeBytes);

@@ -313,7 +313,7 @@ function overridesOf(options: SimRingOptions): MemberOverrides {
   };
 }
 
-function plain(reply: Reply): PlainReply {
+export function plain(reply: Reply): PlainReply {
   if (reply instanceof ErrorReply) return `-${reply.message}`;
   if (Array.isArray(reply)) return reply.map(plain);
   if (Buffer.isBuffer(reply)) return reply.toString();

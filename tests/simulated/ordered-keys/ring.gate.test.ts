@@ -151,7 +151,7 @@ test('a full disk deletes the index, which returns with the space', async () => 
   const [page, keys] = await ring
     .pipeline('n1')('TORC.LEVEL READ one', 'TORC.RANGE k', 'KEYS k0000*')
     .then((all) => all.slice(1));
-  assert.match(String(page), /^-DISKFULL the disk has no room for the key index/);
+  assert.deepEqual((page as string[][])[1], namesOf('k', 100));
   assert.deepEqual([nameFilesOf(ring, leader), (keys as string[]).length], [[], 10]);
   for (const id of NODES) ring.sim(id).disk.capacityBytes = Infinity;
   await ring.world.pass(5000);
@@ -168,7 +168,7 @@ test('an index that would not fit is not begun', async () => {
   await ring.world.pass(3000);
   // One table's file would fit.
   disk.capacityBytes = disk.usedBytes() + node.engine.parts.tables.options.segmentBytes + 60_000;
-  assert.match(String(await ask('TORC.RANGE a')), /^-DISKFULL/);
+  assert.deepEqual(await list(ring, 'a', '', ['n1']), namesOf('a', 1000));
   await ring.world.pass(3000);
   assert.deepEqual([nameFilesOf(ring, 'n1'), await ask('SET k v')], [[], ['OK']]);
 });

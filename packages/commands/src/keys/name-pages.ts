@@ -23,7 +23,6 @@ const WHOLE_PREFIX = { pages: 8, keys: 10_000, bytes: 1024 * 1024 };
 const REJECTION_CODES: Readonly<Record<NameWalkFailure['failure'], RejectedOutcome['code']>> = {
   'no-index': 'unsupported',
   building: 'unavailable',
-  'disk-full': 'disk-full',
   refused: 'unavailable',
 };
 

@@ -61,14 +61,9 @@ export async function walkKeys(
   visit: PausingKeyVisitor,
 ): Promise<NextScanPageStart> {
   const { from, to, afterKey, maxKeys, onExpired } = options;
-  const snapshot = engine.snapshots.take();
+  const snapshot = engine.snapshots.takeForListing();
   try {
-    const walk = new RecordWalk(
-      engine,
-      snapshot,
-      keyRangeOfRingPositions(bucket, from, to),
-      engine.parts.blocks.keysOnly,
-    );
+    const walk = RecordWalk.overKeys(engine, snapshot, keyRangeOfRingPositions(bucket, from, to));
     const place = afterKey === undefined ? undefined : { position: from, key: afterKey };
     const maxDead = Math.max(maxKeys, MAX_DEAD_RECORDS_PER_PAGE);
     let [live, dead] = [0, 0];

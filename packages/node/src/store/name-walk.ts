@@ -1,6 +1,7 @@
 /**
  * Visits a database's live keys in name order (`docs/internals/key-index.md`), yielding to the event loop periodically.
- * Keys of more than one position need the database's index, for which a walk can wait.
+ * Keys of more than one position need the database's index, for which a walk can wait. While its files cannot be
+ * written, such a walk waits for a window instead.
  */
 import { DamageError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
@@ -10,7 +11,14 @@ import { CURSOR_AT_END, CURSOR_NEEDS_DISK_READ } from '@torc/storage/cursor';
 import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
 import { NameCursor } from '@torc/storage/key-index/name-cursor';
-import { type NameRange, nameRangeAfter, type NameScope, solePositionOf } from '@torc/storage/key-index/name-range';
+import {
+  namedKeysOf,
+  type NameRange,
+  nameRangeAfter,
+  type NameScope,
+  solePositionOf,
+} from '@torc/storage/key-index/name-range';
+import type { NameWindow } from '@torc/storage/key-index/name-window';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { successorKey } from '@torc/storage/sstable/separators';
 import { sleep } from '../time/sleep.ts';
@@ -68,7 +76,7 @@ export interface NameWalkEnd {
 
 export interface NameWalkFailure {
   /** `refused` means that `mayRead` returned false. */
-  readonly failure: 'no-index' | 'building' | 'disk-full' | 'refused';
+  readonly failure: 'no-index' | 'building' | 'refused';
   readonly text: string;
 }
 
@@ -106,8 +114,8 @@ export async function walkNames(
   for (;;) {
     for (let flush; (flush = keyLocks.barrierOf(db)) !== undefined; ) await flush.waited;
     host.requireRunning();
-    const failure = indexFailureOf(engine, options);
-    const end = failure === undefined ? await walkSnapshot(host, { ...options, range }, visitOnce) : undefined;
+    const { failure, window } = sourceOfNames(host, { ...options, range });
+    const end = failure === undefined ? await walkSnapshot(host, { ...options, range }, window, visitOnce) : undefined;
     if (end !== undefined || last !== undefined) return end ?? { last };
     if (failure !== undefined && (failure.failure !== 'building' || clock.monotonicMs() >= untilMs)) return failure;
     if (options.needsOneSnapshot === true) return { failure: 'no-index', text: 'a file of the key index was lost' };
@@ -115,34 +123,45 @@ export async function walkNames(
   }
 }
 
-function indexFailureOf({ parts: { keyIndex } }: Engine, options: NameWalkOptions): NameWalkFailure | undefined {
-  const { db } = options;
+/** The result is empty if the tables or the index suffice. */
+function sourceOfNames(
+  { engine }: NameWalkHost,
+  options: NameWalkOptions,
+): { readonly failure?: NameWalkFailure; readonly window?: NameWindow } {
+  const { keyIndex } = engine.parts;
+  const { db, range } = options;
   const mayWait = options.indexWaitMs !== undefined;
   try {
-    if (solePositionOf(options) !== undefined || keyIndex.isComplete(options)) return undefined;
+    if (solePositionOf(options) !== undefined || keyIndex.isComplete(options)) return {};
   } catch (error) {
     if (mayWait || !(error instanceof DamageError)) throw error;
   }
   const status = mayWait ? keyIndex.status().find((one) => one.db === db) : undefined;
   if (status === undefined) {
     const why = keyIndex.isAllowed ? 'without a complete key index' : 'while the key index is set to none';
-    return { failure: 'no-index', text: `listing in order is not supported ${why}: scan, or use a hash tag` };
+    return {
+      failure: { failure: 'no-index', text: `listing in order is not supported ${why}: scan, or use a hash tag` },
+    };
   }
-  if (status.state === 'disk-full')
-    return { failure: 'disk-full', text: 'the disk has no room for the key index: use SCAN, or free some space' };
-  const percent = Math.floor(100 * status.progress);
-  const advice = status.error === undefined ? 'try again' : `it is held up by an error: ${status.error}`;
-  return { failure: 'building', text: `the key index of database ${db} is being built (${percent} %): ${advice}` };
+  const isStuck = status.state === 'disk-full' || status.error !== undefined;
+  const window = isStuck ? keyIndex.windows.open(engine, options, range) : undefined;
+  if (window?.isFilling === false) return { window };
+  const percent = Math.floor(100 * (isStuck ? (window?.progress ?? 0) : status.progress));
+  return {
+    failure: { failure: 'building', text: `the key index of database ${db} is being built (${percent} %): try again` },
+  };
 }
 
 /** Resolves to `undefined` if a name file was lost. The snapshot is taken before this returns. */
 async function walkSnapshot(
   host: NameWalkHost,
   options: NameWalkOptions,
+  window: NameWindow | undefined,
   visit: NameVisitor,
 ): Promise<NameWalkEnd | NameWalkFailure | undefined> {
-  const snapshot = host.engine.snapshots.take();
-  const cursor = NameCursor.open(host.engine.parts, snapshot, options, options.range);
+  const { range } = options;
+  const snapshot = host.engine.snapshots.takeForListing(range.isReverse, namedKeysOf(options));
+  const cursor = NameCursor.open(host.engine.parts, snapshot, options, range, window);
   try {
     if (options.mayRead?.() === false) return { failure: 'refused', text: 'this node cannot serve the partition' };
     return cursor && (await walkCursor(host, { snapshot, cursor }, options, visit));
@@ -172,7 +191,8 @@ async function walkCursor(
       continue;
     }
     // One more step than needed saves most listings an empty last page.
-    if (code === CURSOR_AT_END || last !== undefined) return { last: code === CURSOR_AT_END ? undefined : last };
+    if (code === CURSOR_AT_END || last !== undefined)
+      return { last: code === CURSOR_AT_END ? cursor.resumeAfter : last };
     let isFull = cursor.entries + expired * EXPIRY_ENTRIES >= maxEntries;
     if (type === undefined || type === visibleTypeOf(winningSiblingType(header, 0))) {
       const isLive =

@@ -2,11 +2,14 @@
 import { compareBytes } from '@torc/base/bytes';
 import { CodecError, DamageError } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
+import { isSoleTombstone } from '@torc/base/record/encoded-record';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { Engine } from '@torc/storage/engine';
+import type { DeletedRangeReader } from '@torc/storage/read/deleted-ranges';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import type { BlockSource } from '@torc/storage/sstable/block-source';
+import { successorKey } from '@torc/storage/sstable/separators';
 import { EngineKey, KEY_PREFIX_BYTES, type KeyRange, writeKeyPrefix } from '@torc/storage/key';
 import { CURSOR_AT_ENTRY, CURSOR_NEEDS_DISK_READ, type Cursor, type CursorResultCode } from '@torc/storage/cursor';
 
@@ -24,12 +27,22 @@ export class RecordWalk {
   readonly #engine: Engine;
   readonly #range: KeyRange;
   readonly #scanBlocks: ScanBlockSource | undefined;
+  #deletedKeys: DeletedRangeReader | undefined;
+  /** The key at which the next step continues, after deleted keys. */
+  #skipTo: Uint8Array | undefined;
 
   constructor(engine: Engine, snapshot: Snapshot, range: KeyRange, blocks?: BlockSource) {
     this.#engine = engine;
     this.#range = range;
     this.#scanBlocks = blocks instanceof ScanBlockSource ? blocks : undefined;
     this.cursor = snapshot.cursor(range, blocks);
+  }
+
+  /** Returns a walk that reads no large values, and may skip deleted keys. See `SnapshotRegistry.takeForListing`. */
+  static overKeys(engine: Engine, snapshot: Snapshot, range: KeyRange): RecordWalk {
+    const walk = new RecordWalk(engine, snapshot, range, engine.parts.blocks.keysOnly);
+    walk.#deletedKeys = snapshot.deletedKeys;
+    return walk;
   }
 
   /** Moves to the first record, or the first one after `after`. Returns whether there is one. */
@@ -39,7 +52,7 @@ export class RecordWalk {
     const place = new Uint8Array(KEY_PREFIX_BYTES + after.key.length);
     writeKeyPrefix(place, 0, ((from[0] ?? 0) << 8) | (from[1] ?? 0), after.position);
     place.set(after.key, KEY_PREFIX_BYTES);
-    const found = await this.#settle(() => this.cursor.seek(place, 0, place.length));
+    const found = await this.seek(place);
     const { keyBytes, keyStart, keyEnd } = this.cursor;
     if (!found || compareBytes(keyBytes, keyStart, keyEnd, place, 0, place.length) > 0) return found;
     return this.next();
@@ -47,16 +60,17 @@ export class RecordWalk {
 
   /** Moves to the first record at or after an engine key. */
   seek(key: Uint8Array): Promise<boolean> {
+    this.#deletedKeys?.endRun();
     return this.#settle(() => this.cursor.seek(key, 0, key.length));
   }
 
   next(): Promise<boolean> {
-    return this.#settle(() => this.cursor.next());
+    return this.#settle(() => this.#step());
   }
 
   /** Like `next`, but synchronous. Returns `undefined` if a disk read is needed: call `next` in that case. */
   nextNow(): boolean | undefined {
-    const code = this.cursor.next();
+    const code = this.#step();
     return code === CURSOR_NEEDS_DISK_READ ? undefined : this.#arrive(code);
   }
 
@@ -84,6 +98,11 @@ export class RecordWalk {
     }
   }
 
+  #step(): CursorResultCode {
+    const to = this.#skipTo;
+    return to === undefined ? this.cursor.next() : this.cursor.seek(to, 0, to.length);
+  }
+
   async #settle(call: () => CursorResultCode): Promise<boolean> {
     for (;;) {
       const code = call();
@@ -98,6 +117,17 @@ export class RecordWalk {
     if (code !== CURSOR_AT_ENTRY) return false;
     const { keyBytes, keyStart, keyEnd } = this.cursor;
     this.key.pointAtEncoded(keyBytes, keyStart, keyEnd);
+    if (this.#deletedKeys !== undefined) this.#skipTo = keyAfterDeleted(this.#deletedKeys, this.cursor);
     return true;
   }
+}
+
+/** Tells the reader of the cursor's entry. Returns the key to seek to, if deleted keys follow. */
+export function keyAfterDeleted(reader: DeletedRangeReader, cursor: Cursor): Uint8Array | undefined {
+  if (!isSoleTombstone(cursor.recordBytes, cursor.recordStart)) {
+    reader.endRun();
+    return undefined;
+  }
+  const last = reader.onDeleted(cursor.keyBytes, cursor.keyStart, cursor.keyEnd);
+  return last && successorKey(last);
 }

@@ -14,6 +14,8 @@ import {
 } from '@torc/storage/cursor';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey, keyRangeOfBucket } from '@torc/storage/key';
+import type { DeletedRangeReader } from '@torc/storage/read/deleted-ranges';
+import { keyAfterDeleted } from './record-walk.ts';
 
 /** A batch ends after this many bytes of records. */
 const MAX_BATCH_BYTES: number = 256 * 1024;
@@ -50,9 +52,10 @@ export class StoredKeyReader {
    */
   next(maxCount: number, maxSkipped: number, wallMs: number): StoredKey[] {
     const snapshot = this.#engine.snapshots.takeUncommitted();
+    const deleted = (snapshot.deletedKeys = this.#engine.parts.deletedRanges.open());
     try {
       const cursor = snapshot.cursor(keyRangeOfBucket(this.#db), this.#engine.parts.blocks.keysOnly);
-      const keys = this.#read(cursor, maxCount, maxSkipped, wallMs);
+      const keys = this.#read(cursor, deleted, maxCount, maxSkipped, wallMs);
       this.#from = keys.at(-1)?.key.bytes ?? this.#from;
       this.#skipsFrom ||= keys.length > 0;
       return keys;
@@ -61,14 +64,22 @@ export class StoredKeyReader {
     }
   }
 
-  #read(cursor: Cursor, maxCount: number, maxSkipped: number, wallMs: number): StoredKey[] {
+  #read(
+    cursor: Cursor,
+    deleted: DeletedRangeReader,
+    maxCount: number,
+    maxSkipped: number,
+    wallMs: number,
+  ): StoredKey[] {
     const from = this.#from;
     const keys: StoredKey[] = [];
-    const next = (): CursorResultCode => cursor.next();
+    let skipTo: Uint8Array | undefined;
+    const next = (): CursorResultCode => (skipTo === undefined ? cursor.next() : cursor.seek(skipTo, 0, skipTo.length));
     let code = this.#move(cursor, () => cursor.seek(from, 0, from.length));
     if (code === CURSOR_AT_ENTRY && this.#skipsFrom && isAt(cursor, from)) code = this.#move(cursor, next);
     let [bytes, skipped, reported] = [0, 0, 0];
     for (; code === CURSOR_AT_ENTRY; code = this.#move(cursor, next)) {
+      skipTo = keyAfterDeleted(deleted, cursor);
       bytes += cursor.keyEnd - cursor.keyStart + cursor.recordEnd - cursor.recordStart;
       // The last key is returned even if it is deleted, because the next batch starts after it.
       const isLast = skipped >= maxSkipped || bytes >= MAX_BATCH_BYTES;

@@ -99,6 +99,7 @@ for (const [where, prefix] of [
       return world.scheduler.settle(page);
     };
     assert.equal(await pageAfterDeleting(0, MAX_DEAD_RECORDS_PER_PAGE), undefined);
+    world.node.engine.parts.deletedRanges.clear();
     assert.notEqual(await pageAfterDeleting(MAX_DEAD_RECORDS_PER_PAGE, MAX_DEAD_RECORDS_PER_PAGE + 100), undefined);
     assert.deepEqual((await walkAll(world, 10)).keys, []);
   });

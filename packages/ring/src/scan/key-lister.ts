@@ -84,10 +84,10 @@ async function continueTag(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: 
 async function readTag(deps: KeyScanDeps, ask: ListKeysRequest, list: TagKeys, deadlineMs: number): Promise<boolean> {
   const { clock, cursors, node } = deps;
   const { bucket, position } = list.tag;
-  const [snapshot, wallMs] = [node.engine.snapshots.take(), node.wallMs()];
+  const [snapshot, wallMs] = [node.engine.snapshots.takeForListing(), node.wallMs()];
   try {
     const range = keyRangeOfRingPositions(bucket, position, position);
-    const walk = new RecordWalk(node.engine, snapshot, range, node.engine.parts.blocks.keysOnly);
+    const walk = RecordWalk.overKeys(node.engine, snapshot, range);
     let records = 0;
     for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
       const place = mayBeListed(ask, walk) ? cursors.of(walk.key) % CURSORS_PER_RING_POSITION : -1;
@@ -127,15 +127,14 @@ async function walkPage(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: num
   const last = ranges.at(-1)?.to ?? 0;
   let [records, position, emptyBelow] = [0, -1, 0];
   const isFull = (): boolean => page.length >= limit || page.next < END_CURSOR || records >= PAGE_RECORDS;
-  const { keysOnly } = node.engine.parts.blocks;
-  const [snapshot, wallMs] = [node.engine.snapshots.take(), node.wallMs()];
+  const [snapshot, wallMs] = [node.engine.snapshots.takeForListing(), node.wallMs()];
   try {
     for (const { from, to } of ranges) {
       // Skip a range that is known to be empty. While reading an earlier range, the iterator found that the next stored
       // key is at ring position `emptyBelow`. A range that ends before that position has no keys.
       if (to < emptyBelow) continue;
       emptyBelow = Infinity;
-      const walk = new RecordWalk(node.engine, snapshot, keyRangeOfRingPositions(bucket, from, last), keysOnly);
+      const walk = RecordWalk.overKeys(node.engine, snapshot, keyRangeOfRingPositions(bucket, from, last));
       for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
         if (walk.key.position > to) {
           emptyBelow = walk.key.position;

@@ -32,7 +32,6 @@ const ANNOUNCE_MS = 60_000;
 const REFUSAL_CODES: Readonly<Record<NameWalkFailure['failure'], PeerRefusalCode>> = {
   'no-index': 'no-index',
   building: 'rebuilding',
-  'disk-full': 'disk-full',
   refused: 'not-replica',
 };
 

@@ -1,10 +1,10 @@
-/** Reports a key index that cannot serve, and suggests one where it would help. */
+/** Reports a key index that cannot be written, and suggests one where it would help. */
 import type { NodeStatus } from '../status.ts';
 
 export function keyIndexWarnings(node: string, { engine }: NodeStatus): string[] {
   const { keyIndexes = [], unindexedScans = [] } = engine;
   const warnings = keyIndexes.flatMap(({ db, state, error }) => {
-    const index = `the key index of database ${db}, so TORC.RANGE fails`;
+    const index = `the key index of database ${db}, so TORC.RANGE is slow`;
     if (state === 'disk-full') return `${node} has no disk space for ${index}: free some`;
     return error === undefined ? [] : `${node} cannot write ${index}: ${error}`;
   });

@@ -29,6 +29,7 @@ import { overlapsKeyInterval } from '../version/key-ranges.ts';
 import { type LiveTable, sumTableMeta } from '../version/version.ts';
 import { NameFileHandle } from './name-file-handle.ts';
 import { type NameScope, tableFilterOf } from './name-range.ts';
+import { NameWindows } from './name-window.ts';
 
 const RETRY_MS = 1000;
 
@@ -76,6 +77,7 @@ class DatabaseIndex {
 export class KeyIndex {
   /** Called when `pinnedBytes` has grown. */
   onGrown: () => void = () => {};
+  readonly windows: NameWindows = new NameWindows();
   readonly #context: BackgroundContext;
   readonly #deps: KeyIndexDeps;
   readonly #sortBytes: number;
@@ -189,6 +191,7 @@ export class KeyIndex {
       const live = wanted.find(({ placed }) => index.failures.get(placed)?.round !== this.#round);
       if (live === undefined || !this.#canComplete(index)) {
         if (wanted.length > 0) this.#retryLater();
+        else this.windows.clear(index.db);
         continue;
       }
       this.#running = this.#buildInBackground(index, live)

@@ -3,14 +3,16 @@
  * files, or with the tables themselves if the keys share one position.
  *
  * Every stored name is a step, even if it is deleted or outside the scope, so that the time of a step is bounded.
+ * Only the snapshot's known ranges of deleted keys are skipped.
  *
  * 1. An entry in a hole of its table is dropped before it can shadow another. Compaction may have purged its tombstone.
  * 2. The sources form a heap, ordered by name and then newest first. A source is read only when it is at the top.
  */
-import { compareBytes, copyBytes } from '@torc/base/bytes';
+import { compareBytes, copyBytes, readU32BigEndian } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import { ringPositionOf } from '@torc/base/position';
 import { RECORD_HEADER_BYTES } from '@torc/base/record/codec';
+import { isSoleTombstone } from '@torc/base/record/encoded-record';
 import { ABSENT_RECORD } from '../absent-record.ts';
 import {
   type BlockRequest,
@@ -20,7 +22,7 @@ import {
   type CursorResultCode,
 } from '../cursor.ts';
 import type { EngineParts } from '../engine-parts.ts';
-import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
+import { compareKeys, EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '../key.ts';
 import type { Snapshot } from '../read/snapshot.ts';
 import { NAME_POSITION } from '../sstable/name-file.ts';
 import { overlapsKeyInterval } from '../version/key-ranges.ts';
@@ -28,13 +30,16 @@ import { isKeyInRanges } from '../version/version.ts';
 import type { NameFileHandle } from './name-file-handle.ts';
 import {
   includesPosition,
+  isEmptyNameRange,
   keyRangeOfNames,
+  nameRangeAfter,
   type NameRange,
   type NameScope,
   solePositionOf,
   tableFilterOf,
 } from './name-range.ts';
-import { MemtableNameSource, type NameSource, TableNameSource } from './name-sources.ts';
+import { MemtableNameSource, type NameSource, TableNameSource, WindowNameSource } from './name-sources.ts';
+import type { NameWindow } from './name-window.ts';
 
 const FIRST_KEY_BYTES = 64;
 
@@ -56,11 +61,16 @@ export class NameCursor {
   readonly #parts: EngineParts;
   readonly #snapshot: Snapshot;
   readonly #scope: NameScope;
+  readonly #range: NameRange;
   readonly #position: number | undefined;
   readonly #direction: 1 | -1;
   readonly #ignoresHoles: boolean;
   readonly #files: NameFileHandle[] = [];
   #heap: HeapItem[] = [];
+  /** The name at which a window ends the cursor early. */
+  #cutAt: Uint8Array | undefined;
+  /** All names up to this one are deleted, and the sources have not passed them yet. */
+  #skipPast: Uint8Array | undefined;
   /** `open` while the entries of `key` are being taken, and `decided` once one of them has been chosen. */
   #step: 'none' | 'open' | 'decided' = 'none';
 
@@ -68,6 +78,7 @@ export class NameCursor {
     this.#parts = parts;
     this.#snapshot = snapshot;
     this.#scope = scope;
+    this.#range = range;
     this.#position = solePositionOf(scope);
     this.#direction = range.isReverse ? -1 : 1;
     this.#ignoresHoles = parts.probe.planted('range-ignores-holes');
@@ -77,12 +88,24 @@ export class NameCursor {
   }
 
   /**
-   * Returns `undefined` if a name file is missing. The snapshot must have been taken in this turn, because a file lacks
-   * the entries of the holes that its table had when it was written. The caller must close the cursor.
+   * Returns `undefined` if a name file is missing, and `window` lacks its table too. The snapshot must have been taken
+   * in this turn, because a file lacks the entries of the holes that its table had when it was written. The caller must
+   * close the cursor.
    */
-  static open(parts: EngineParts, snapshot: Snapshot, scope: NameScope, range: NameRange): NameCursor | undefined {
-    const cursor = new NameCursor(parts, snapshot, scope, range);
-    const tables = cursor.#tableSources(range);
+  static open(
+    parts: EngineParts,
+    snapshot: Snapshot,
+    scope: NameScope,
+    wanted: NameRange,
+    window?: NameWindow,
+  ): NameCursor | undefined {
+    const cursor = new NameCursor(parts, snapshot, scope, wanted);
+    let range = wanted;
+    if (window?.last !== undefined && !isEmptyNameRange(nameRangeAfter(wanted, window.last))) {
+      cursor.#cutAt = window.last;
+      range = wanted.isReverse ? { ...wanted, from: window.range.from } : { ...wanted, to: window.range.to };
+    }
+    const tables = cursor.#tableSources(range, window);
     if (tables === undefined) {
       cursor.close();
       return undefined;
@@ -91,6 +114,13 @@ export class NameCursor {
     cursor.#heap = sources.map((source, age) => ({ source, age, isAtEntry: false }));
     for (let at = sources.length >>> 1; at >= 0; at -= 1) cursor.#siftDown(at);
     return cursor;
+  }
+
+  /** At the cursor's end, the name after which the range continues, if a window has cut it. */
+  get resumeAfter(): Uint8Array | undefined {
+    const [cutAt, skipped] = [this.#cutAt, this.#skipPast];
+    if (cutAt === undefined || skipped === undefined || compareKeys(skipped, cutAt) * this.#direction < 0) return cutAt;
+    return isEmptyNameRange(nameRangeAfter(this.#range, skipped)) ? undefined : skipped;
   }
 
   get wants(): BlockRequest | undefined {
@@ -107,7 +137,7 @@ export class NameCursor {
       const top = this.#heap[0];
       if (this.#step !== 'none' && (top === undefined || !this.#isAtKey(top.source))) return this.#finishStep();
       if (top === undefined) return CURSOR_AT_END;
-      if (top.isAtEntry) this.#take(top.source);
+      if (top.isAtEntry && !this.#skips(top.source)) this.#take(top.source);
       top.isAtEntry = false;
       const code = top.source.advance();
       if (code === CURSOR_NEEDS_DISK_READ) return code;
@@ -139,7 +169,7 @@ export class NameCursor {
     });
   }
 
-  #tableSources(names: NameRange): NameSource[] | undefined {
+  #tableSources(names: NameRange, window: NameWindow | undefined): NameSource[] | undefined {
     const { db } = this.#scope;
     const { blocks, keyIndex } = this.#parts;
     const isIndexed = this.#position === undefined;
@@ -151,7 +181,12 @@ export class NameCursor {
       for (const { placed, table } of tables) {
         if (!isNeeded(placed.meta)) continue;
         const handle = isIndexed ? keyIndex.fileOf(db, table.number) : undefined;
-        if (isIndexed && handle === undefined) return undefined;
+        if (isIndexed && handle === undefined) {
+          const entries = window?.tables.get(table.number);
+          if (entries === undefined) return undefined;
+          sources.push(new WindowNameSource(entries, names, placed.holes));
+          continue;
+        }
         const file = handle?.file ?? table;
         if (!overlapsKeyInterval(range, file.meta.firstKey, file.meta.lastKey)) continue;
         if (handle !== undefined) this.#files.push(handle.retain());
@@ -164,6 +199,15 @@ export class NameCursor {
   #isAtKey({ nameBytes, nameStart, nameEnd }: NameSource): boolean {
     const { bytes, start, end } = this.key;
     return compareBytes(nameBytes, nameStart, nameEnd, bytes, start, end) === 0;
+  }
+
+  #skips(source: NameSource): boolean {
+    const name = this.#skipPast;
+    if (name === undefined) return false;
+    const order = compareBytes(source.nameBytes, source.nameStart, source.nameEnd, name, 0, name.length);
+    if (order * this.#direction > 0) this.#skipPast = undefined;
+    else source.skipPast(name);
+    return this.#skipPast !== undefined;
   }
 
   #take(source: NameSource): void {
@@ -196,7 +240,18 @@ export class NameCursor {
   #finishStep(): typeof CURSOR_AT_ENTRY {
     if (this.#step === 'open') this.#decide(ABSENT_RECORD, 0);
     this.#step = 'none';
+    const { deletedKeys } = this.#snapshot;
+    if (!isSoleTombstone(this.header, 0)) deletedKeys?.endRun();
+    else this.#skipDeleted(deletedKeys?.onDeleted(this.key.bytes, 0, this.key.end));
     return CURSOR_AT_ENTRY;
+  }
+
+  /** In the order of the tables, the deleted keys may reach beyond the cursor's position. */
+  #skipDeleted(last: Uint8Array | undefined): void {
+    if (last === undefined) return;
+    if (this.#position === undefined || readU32BigEndian(last, 2) === this.#position)
+      this.#skipPast = last.subarray(KEY_PREFIX_BYTES);
+    else this.#heap = [];
   }
 
   #removeTop(): void {

@@ -1,5 +1,6 @@
 /** The part of a database that a listing in name order reads. */
 import { compareKeys, encodeKey, keyRangeOfRingPositions, type KeyRange } from '../key.ts';
+import type { NamedKeys } from '../read/deleted-ranges.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { successorKey } from '../sstable/separators.ts';
 import { overlapsKeyInterval } from '../version/key-ranges.ts';
@@ -60,6 +61,16 @@ export function includesPosition({ positions }: NameScope, position: number): bo
     else high = middle;
   }
   return (positions[low]?.from ?? Infinity) <= position;
+}
+
+/** Returns `undefined` if the scope is read in the order of the tables. */
+export function namedKeysOf({ db, positions }: NameScope): NamedKeys | undefined {
+  const scope = { db, positions };
+  if (solePositionOf(scope) !== undefined) return undefined;
+  return {
+    id: () => JSON.stringify(scope),
+    includes: (bucket, position) => bucket === db && includesPosition(scope, position),
+  };
 }
 
 /** Returns a test of whether a table's key range overlaps the scope. */

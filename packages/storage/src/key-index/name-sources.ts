@@ -1,6 +1,6 @@
 /** The inputs of a `NameCursor`. Each returns the entries that one table or memtable has in a range of names. */
 import { assert } from '@torc/base/assert';
-import { compareBytes, readU32BigEndian } from '@torc/base/bytes';
+import { compareBytes, concatBytes, readU32BigEndian } from '@torc/base/bytes';
 import {
   type BlockRequest,
   CURSOR_AT_END,
@@ -8,13 +8,16 @@ import {
   CURSOR_NEEDS_DISK_READ,
   type CursorResultCode,
 } from '../cursor.ts';
+import { RECORD_HEADER_BYTES } from '@torc/base/record/codec';
 import { compareKeys, KEY_PREFIX_BYTES, type KeyRange } from '../key.ts';
 import type { LazilySortedKeys } from '../memtable/lazily-sorted-keys.ts';
 import type { Memtable } from '../memtable/memtable.ts';
 import type { BlockSource } from '../sstable/block-source.ts';
 import type { Table } from '../sstable/table.ts';
 import { TableCursor } from '../sstable/table-cursor.ts';
-import type { NameRange } from './name-range.ts';
+import { successorKey } from '../sstable/separators.ts';
+import { type NameRange, nameRangeAfter } from './name-range.ts';
+import type { WindowEntry } from './name-window.ts';
 
 const NO_BYTES = new Uint8Array(0);
 const NO_HOLES: readonly KeyRange[] = [];
@@ -36,6 +39,8 @@ export interface NameSource {
   readonly wants: BlockRequest | undefined;
   /** Moves to the next entry in the direction of the listing, with the contract of `Cursor.next`. */
   advance(): CursorResultCode;
+  /** Makes `advance` continue after a name that is not behind the current entry. */
+  skipPast(name: Uint8Array): void;
   provide(block: Uint8Array): void;
 }
 
@@ -56,7 +61,7 @@ export class TableNameSource implements NameSource {
   recordStart = 0;
   readonly holes: readonly KeyRange[];
   readonly #table: Table;
-  readonly #read: TableNameRead;
+  #read: TableNameRead;
   readonly #skipped: readonly KeyRange[];
   #cursor: TableCursor | undefined;
   #hasBegun = false;
@@ -100,8 +105,72 @@ export class TableNameSource implements NameSource {
     return CURSOR_AT_ENTRY;
   }
 
+  skipPast(name: Uint8Array): void {
+    const { range, isReverse } = this.#read;
+    const key = concatBytes([range.from.subarray(0, KEY_PREFIX_BYTES), name]);
+    this.#read = { ...this.#read, range: isReverse ? { ...range, to: key } : { ...range, from: successorKey(key) } };
+    this.#hasBegun = false;
+  }
+
   provide(block: Uint8Array): void {
     this.#cursor?.provide(block);
+  }
+}
+
+/** Reads the entries that a `NameWindow` has for one table. */
+export class WindowNameSource implements NameSource {
+  hasName = false;
+  nameBytes: Uint8Array = NO_BYTES;
+  readonly nameStart: number = RECORD_HEADER_BYTES;
+  nameEnd = 0;
+  recordBytes: Uint8Array = NO_BYTES;
+  readonly recordStart: number = 0;
+  readonly holes: readonly KeyRange[];
+  readonly wants: BlockRequest | undefined = undefined;
+  readonly #entries: readonly WindowEntry[];
+  #range: NameRange;
+  #next = -1;
+
+  constructor(entries: readonly WindowEntry[], range: NameRange, holes: readonly KeyRange[]) {
+    this.#entries = entries;
+    this.#range = range;
+    this.holes = holes;
+  }
+
+  advance(): CursorResultCode {
+    if (this.#next < 0) this.#next = this.#countPassed();
+    const entry = this.#entries[this.#next++];
+    if (entry === undefined || this.#sideOf(entry) !== 0) return CURSOR_AT_END;
+    this.hasName = true;
+    this.nameBytes = this.recordBytes = entry.bytes;
+    this.nameEnd = entry.bytes.length;
+    return CURSOR_AT_ENTRY;
+  }
+
+  skipPast(name: Uint8Array): void {
+    this.#range = nameRangeAfter(this.#range, name);
+    this.#next = -1;
+  }
+
+  provide(): void {
+    assert(false, 'a window never requests a block');
+  }
+
+  #countPassed(): number {
+    let [low, high] = [0, this.#entries.length];
+    while (low < high) {
+      const middle = (low + high) >>> 1;
+      if (this.#sideOf(this.#entries[middle] as WindowEntry) === (this.#range.isReverse ? 1 : -1)) low = middle + 1;
+      else high = middle;
+    }
+    return low;
+  }
+
+  /** Returns -1 below the range, 0 within it, and 1 above it. */
+  #sideOf({ bytes }: WindowEntry): number {
+    const { from, to } = this.#range;
+    if (compareBytes(bytes, RECORD_HEADER_BYTES, bytes.length, from, 0, from.length) < 0) return -1;
+    return Number(to !== undefined && compareBytes(bytes, RECORD_HEADER_BYTES, bytes.length, to, 0, to.length) >= 0);
   }
 }
 
@@ -159,6 +228,12 @@ export class MemtableNameSource implements NameSource {
       return CURSOR_AT_ENTRY;
     }
     return CURSOR_AT_END;
+  }
+
+  skipPast(name: Uint8Array): void {
+    const refs = this.#refs as Uint32Array;
+    if (this.#read.range.isReverse) this.#high = this.#countBelow(refs, name);
+    else this.#low = this.#countBelow(refs, successorKey(name));
   }
 
   provide(): void {

@@ -67,6 +67,7 @@ function discard(engine: Engine, select: (placed: ManifestTable) => readonly Key
     memtables.releaseLastFlushed();
     records.clear();
     engine.parts.slotCounts.forgetAll();
+    engine.parts.deletedRanges.clear();
     engine.parts.keyIndex.wake();
     engine.flushMarks.reloadPending();
     return true;

@@ -139,6 +139,7 @@ async function dropFromTables(engine: Engine, values: LiveKeys, range: KeyRange,
   memtables.releaseLastFlushed();
   records.clear();
   engine.parts.slotCounts.forgetRange(range);
+  engine.parts.deletedRanges.clear();
   engine.flushMarks.onRangeReplaced(range);
 }
 

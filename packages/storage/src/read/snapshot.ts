@@ -7,6 +7,7 @@ import { isHiddenByMark } from '../flush-marks/mark.ts';
 import type { EngineKey, KeyRange } from '../key.ts';
 import { BoundedCursor } from './bounded-cursor.ts';
 import type { Cursor } from '../cursor.ts';
+import type { DeletedRangeReader, NamedKeys } from './deleted-ranges.ts';
 import { MergeCursor } from './merge-cursor.ts';
 import { SortedRunCursor } from './sorted-run-cursor.ts';
 import type { EngineParts } from '../engine-parts.ts';
@@ -23,31 +24,41 @@ import type { SortedRun } from '../version/version.ts';
 
 const EVERYTHING: KeyRange = { from: new Uint8Array(0) };
 
+interface SnapshotLog {
+  /** The size of the writes that have not been committed. */
+  readonly openBytes: number;
+  /** Commits all pending writes, if the log can, and returns the number of the newest durable batch. */
+  commitNow(): number;
+}
+
 export class SnapshotRegistry {
   readonly #parts: EngineParts;
   readonly #flushMarks: { share(): PendingFlushStamps };
-  readonly #settledBatch: () => number;
+  readonly #log: SnapshotLog;
   readonly #open = new Set<Snapshot>();
 
-  /**
-   * `settledBatch` is called whenever a snapshot is taken. It must commit all pending writes to the log, and return the
-   * number of the newest durable log batch.
-   */
-  constructor(parts: EngineParts, flushMarks: { share(): PendingFlushStamps }, settledBatch: () => number) {
+  constructor(parts: EngineParts, flushMarks: { share(): PendingFlushStamps }, log: SnapshotLog) {
     this.#parts = parts;
     this.#flushMarks = flushMarks;
-    this.#settledBatch = settledBatch;
+    this.#log = log;
   }
 
   /** Takes a snapshot. The caller must close it. */
   take(): Snapshot {
-    const batch = this.#settledBatch();
+    const batch = this.#log.commitNow();
     const snapshot = new Snapshot(this.#parts, batch, this.#flushMarks.share(), () => {
       this.#open.delete(snapshot);
       this.protect(this.#parts.memtables.active.memtable);
     });
     this.#open.add(snapshot);
     this.protect(this.#parts.memtables.active.memtable);
+    return snapshot;
+  }
+
+  /** Like `take`, for one walk that skips deleted keys. `names` is the scope of a walk in the key index's order. */
+  takeForListing(isReverse = false, names?: NamedKeys): Snapshot {
+    const snapshot = this.take();
+    if (this.#log.openBytes === 0) snapshot.deletedKeys = this.#parts.deletedRanges.open(isReverse, names);
     return snapshot;
   }
 
@@ -70,6 +81,8 @@ export class SnapshotRegistry {
 export class Snapshot {
   readonly batch: number;
   readonly active: RefCountedMemtable;
+  /** It is closed with the snapshot. */
+  deletedKeys: DeletedRangeReader | undefined;
   readonly #parts: EngineParts;
   readonly #memtables: readonly RefCountedMemtable[];
   readonly #version: Version;
@@ -132,6 +145,7 @@ export class Snapshot {
   close(): void {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.deletedKeys?.close();
     for (const held of this.#memtables) held.unpin();
     this.#version.unpin();
     this.#closed();

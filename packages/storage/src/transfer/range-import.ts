@@ -154,6 +154,7 @@ export class RangeImport {
     dropping.end();
     this.#clearRecordCache();
     parts.slotCounts.forgetRange(this.#range);
+    parts.deletedRanges.clear();
     this.#engine.flushMarks.onRangeReplaced(this.#range);
     parts.probe.reached('range-imported');
     parts.tables.changed();
