@@ -6,6 +6,7 @@
  * while it serves clients.
  */
 import { assert } from '@torc/base/assert';
+import { diskLimitOf } from '@torc/base/disk-limits';
 import { DiskError, Refusal } from '@torc/base/errors';
 import { DEFAULT_TREE_SIZE_LIMITS, type TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
 import { feedBucketOf, MAX_DATABASE_NUMBER } from '@torc/storage/key';
@@ -181,7 +182,7 @@ export async function composeNodeParts(
   };
   const settings = new EvictionSettings(ports, options.engine.salvage);
   const levels = new DefaultLevels(ports, options);
-  const engine = await Engine.open(ports, options.engine, events);
+  const engine = nameDiskLimits(await Engine.open(ports, options.engine, events));
   connectPacer(engine, pacer);
   const clock = new ExpiryClock(ports.clock, engine.state(STATE_EXPIRY_CLOCK_MS), options.frozenExpiryClockMs);
   const stamps = stampSource(ports, engine, clock);
@@ -263,6 +264,15 @@ function newWorkMemory({ clock, probe }: NodePorts, options: NodeOptions, writeI
   return new WorkMemory(clock, { ...limits, ...changes }, writeIntervalMs);
 }
 
+function nameDiskLimits(engine: Engine): Engine {
+  const general = engine.fullDiskMessage();
+  engine.fullDiskMessage = () => {
+    const limit = diskLimitOf(engine.parts.reserve.lastError);
+    return limit === undefined ? general : `${general}; ${limit}`;
+  };
+  return engine;
+}
+
 function connectPacer(engine: Engine, pacer: BackgroundWorkPacer): void {
   engine.beforeBatch(() => {
     if (engine.openBytes > 0) pacer.committing(engine.openBatch);
@@ -279,7 +289,8 @@ function recordStart(engine: Engine, { actor, boot }: NodeIdentity): void {
       ...(hasAllUses ? [[STATE_LAST_BOOT_THAT_RECORDED_DB_USE, boot] as const] : []),
     ])
   ) {
-    throw new DiskError('full', '', 'cannot start because the disk is full: free some disk space');
+    const remedy = diskLimitOf(engine.parts.reserve.lastError) ?? 'free some disk space';
+    throw new DiskError('full', '', `cannot start because the disk is full: ${remedy}`);
   }
 }
 

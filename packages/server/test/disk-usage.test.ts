@@ -39,12 +39,20 @@ test('every file counts once, and a checkpoint only with the files that it does 
 });
 
 test('the advice has a remedy for each kind, and names foreign files only to operators', () => {
-  const space = { ...usage, neededBytes: 128 * MIB };
+  const space = { ...usage, freeBytes: 0, neededBytes: 128 * MIB };
   const advice = fullDiskAdvice(space, false);
   for (const wanted of [/save-7 keeps 2\.0 MiB/, /--delete-checkpoints/, /--delete-salvaged/, /backup/, /128 MiB/])
     assert.match(advice, wanted);
   assert.doesNotMatch(advice, /monday|dump/);
   assert.match(fullDiskAdvice(space, true), /foreign files such as .*checkpoints\/monday/);
+});
+
+test('the advice asks for free bytes only if they are lacking, and names any other limit', () => {
+  const adviceWith = (freeBytes: number, limit?: string): string =>
+    fullDiskAdvice({ ...usage, freeBytes, neededBytes: 128 * MIB, ...(limit !== undefined && { limit }) }, false);
+  assert.match(adviceWith(368 * MIB), /^a write has failed although 368 MiB is free: .*metadata/);
+  assert.equal(adviceWith(368 * MIB, 'no inodes'), 'no inodes; writes then resume by themselves');
+  assert.match(adviceWith(MIB, 'no inodes'), /^no inodes; .*128 MiB, is free/);
 });
 
 test("deleting the salvaged files spares a user's file with the same prefix", async () => {
@@ -66,6 +74,6 @@ test('only a limited number of foreign files is measured, also at the top level'
 
 test("the advice escapes the control characters in a file's name", () => {
   const largest = [{ name: 'größe\u001b\u009b\u202e', kind: 'foreign', bytes: MIB }] as const;
-  const advice = fullDiskAdvice({ ...usage, largest, neededBytes: MIB }, true);
+  const advice = fullDiskAdvice({ ...usage, largest, freeBytes: 0, neededBytes: MIB }, true);
   assert.ok(advice.includes(String.raw`"größe\u001b\u009b\u202e"`), advice);
 });

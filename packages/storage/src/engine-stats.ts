@@ -1,4 +1,5 @@
 /** The engine's statistics, for INFO, metrics and benchmarks. */
+import { diskLimitOf } from '@torc/base/disk-limits';
 import type { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Engine } from './engine.ts';
 import type { KeyIndexStatus } from './key-index/key-index.ts';
@@ -51,6 +52,8 @@ export interface EngineStats extends SyncSummary {
   readonly memory: MemoryReport;
   readonly readP99Ms: number;
   readonly diskFull: boolean;
+  /** Why the disk is full, unless the reason is its free space. */
+  readonly diskLimit: string | undefined;
   readonly damagedRanges: number;
 }
 
@@ -92,6 +95,7 @@ export function engineStatsOf(engine: Engine): EngineStats {
     ...engine.log.syncSummary(),
     readP99Ms: blocks.pace.p99Ms,
     diskFull: engine.isFull,
+    diskLimit: diskLimitOf(engine.parts.reserve.lastError),
     damagedRanges: tables.reduce((sum, { placed }) => sum + placed.damaged.length, 0),
   };
 }

@@ -32,7 +32,8 @@ test('each common file system error at startup is reported with a remedy', (cont
     startErrorMessage(systemErrorToDiskError(systemError(code), 'LOCK'), folder, 7379);
   for (const [code, remedy] of [
     ['ENOSPC', /the disk is full: free some space, then start again$/],
-    ['EDQUOT', /free some space/],
+    ['EDQUOT', /the disk quota is exhausted: raise it[^;]*$/],
+    ['EFBIG', /ulimit -f[^;]*$/],
     ['EACCES', /; its owner, user \d+, has no write permission: run chmod/],
     ['EPERM', /chmod/],
     ['EROFS', /mount it for writing, or choose another --data$/],

@@ -1,6 +1,7 @@
 /** Stores backups in a directory. Only their owner may read them, because they contain data and password hashes. */
 import { mkdir, open, readdir, readFile, rename, rmdir, stat, unlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
+import { diskLimitOfSystemError } from '@torc/server/ports/disk-fs-file';
 import { errorCodeOf } from '@torc/server/process/error-code';
 import { syncDirectoryAsync } from '@torc/server/process/sync-directory';
 import { sumBy } from '../sum-by.ts';
@@ -68,7 +69,8 @@ export class DirectoryTarget implements BackupTarget {
       const advice = ['ENOSPC', 'EDQUOT'].includes(errorCodeOf(error))
         ? '; free space, with torc backup prune for example'
         : '';
-      throw new BackupError(`cannot ${verb} ${join(this.location, name)}: ${(error as Error).message}${advice}`);
+      const problem = [(error as Error).message, diskLimitOfSystemError(error) ?? []].flat().join('; ');
+      throw new BackupError(`cannot ${verb} ${join(this.location, name)}: ${problem}${advice}`);
     }
   }
 }

@@ -3,6 +3,7 @@ import { existsSync, lstatSync, readdirSync, readlinkSync, statSync } from 'node
 import { join } from 'node:path';
 import process from 'node:process';
 import { LevelError } from '@torc/base/consistency-level';
+import { DISK_LIMITS, diskLimitOf } from '@torc/base/disk-limits';
 import { DamageError, DiskError, UnknownFormatError } from '@torc/base/errors';
 import { UsersError } from '@torc/server/acl/acl-file';
 import { SentinelPortError } from '@torc/server/resp/sentinel-port-error';
@@ -34,8 +35,6 @@ const SELF_EXPLANATORY_ERRORS = [
   LevelError,
 ];
 
-const MORE_FILES = 'too many files are open: raise the limit (ulimit -n), or stop the processes that hold them';
-
 export function startErrorMessage(error: unknown, directory: string, port: number | string): string {
   return problemOf(error, directory, port).replaceAll(/\s*\n\s*/g, ' ');
 }
@@ -61,7 +60,7 @@ function problemOf(error: unknown, directory: string, port: number | string): st
   if (code === 'EADDRNOTAVAIL') return `this machine has no such address: ${error.message}; choose another --bind`;
   if (code === 'ENOTFOUND' || code === 'EAI_AGAIN')
     return `cannot resolve the host name to listen on: ${error.message}; give --bind an address of this machine`;
-  if (code === 'EMFILE' || code === 'ENFILE') return `${error.message}; ${MORE_FILES}`;
+  if (code === 'EMFILE' || code === 'ENFILE') return `${error.message}; ${DISK_LIMITS.openFiles}`;
   if (code !== '') return error.message;
   return unknownProblem(`${error.name}: ${error.message} (${error.stack?.split('\n')[1]?.trim() ?? 'nowhere'})`);
 }
@@ -81,7 +80,7 @@ function diskRemedy(error: DiskError, directory: string): string | undefined {
   if (code === 'ENOENT') return 'it cannot be created at that path: choose another --data';
   if (code === 'ENOTDIR' || code === 'EEXIST')
     return 'part of the path is a file, not a directory: choose another --data';
-  if (code === 'EMFILE' || code === 'ENFILE') return MORE_FILES;
+  if (diskLimitOf(error) !== undefined) return undefined;
   if (error.code === 'full')
     return `the disk is full: free some space${deletableFilesText(directory)}, then start again`;
   if (code === 'EIO') return 'check the disk and the kernel log before you start again';

@@ -174,7 +174,7 @@ export class EmbeddedCommands {
     if (call.waitBatch <= call.node.engine.durableBatch) return this.#release(reply, messages);
     return this.#server.batches.wait(call.waitBatch).then((isDurable) => {
       if (isDurable) return this.#release(reply, messages);
-      if (command.writes) throw new Refusal('disk-full', 'the disk is full: nothing was written');
+      if (command.writes) throw new Refusal('disk-full', call.node.engine.fullDiskMessage());
       // The read saw a write that was then rolled back because the disk is full, so repeat it.
       return again();
     });
@@ -201,7 +201,7 @@ export class EmbeddedCommands {
 
   async #whenDurable(reply: Reply, batch: number): Promise<Reply> {
     if (batch <= this.#server.node.engine.durableBatch || (await this.#server.batches.wait(batch))) return reply;
-    throw new Refusal('disk-full', 'the disk is full: nothing was written');
+    throw new Refusal('disk-full', this.#server.node.engine.fullDiskMessage());
   }
 
   async #runOnRing(asked: Asked, ringHost: RingAccess): Promise<Reply> {

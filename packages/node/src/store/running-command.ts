@@ -134,7 +134,7 @@ export class RunningCommand {
    * all changes of a command must fit into one replication message.
    */
   requireRoom(bytes: number): void {
-    if (this.isActive && this.isHalted) throw new Refusal('disk-full', 'the disk is full: nothing was written');
+    if (this.isActive && this.isHalted) throw new Refusal('disk-full', this.#engine.fullDiskMessage());
     if (!this.isActive || this.#writtenBytes + bytes <= this.#maxBytes) return;
     throw new Refusal(
       'value-too-long',

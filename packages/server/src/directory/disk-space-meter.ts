@@ -1,4 +1,5 @@
 /** Combines the sizes of the files in the data directory with the node's estimates of what they contain. */
+import { diskLimitOf } from '@torc/base/disk-limits';
 import type { Clock } from '@torc/base/ports/clock';
 import type { TorcNode } from '@torc/node/node';
 import { storedOverheadOf } from '@torc/control/status/stored-overhead';
@@ -37,15 +38,18 @@ export class DiskSpaceMeter {
     reassign('data', 'garbage', garbageBytes);
     reassign('log', 'hints', hintBytes);
     reassign('data', 'hints', hintBytes - bytes.hints);
-    const space = { ...usage, bytes, neededBytes: RESERVE_MARGIN * engine.parts.reserve.wantedBytes };
+    const { wantedBytes, lastError } = engine.parts.reserve;
+    const limit = diskLimitOf(lastError);
+    const space = { ...usage, bytes, neededBytes: RESERVE_MARGIN * wantedBytes, ...(limit !== undefined && { limit }) };
     this.#last = { space, atMs: this.#clock.monotonicMs(), wasFull: engine.isFull };
     return space;
   }
 
   recent(): DiskSpace {
     const last = this.#last;
-    const isCurrent = last?.wasFull === this.#node.engine.isFull && this.#clock.monotonicMs() - last.atMs < MAX_AGE_MS;
-    return isCurrent ? last.space : this.measure();
+    const { isFull, parts } = this.#node.engine;
+    const isSame = last?.wasFull === isFull && last.space.limit === diskLimitOf(parts.reserve.lastError);
+    return isSame && this.#clock.monotonicMs() - last.atMs < MAX_AGE_MS ? last.space : this.measure();
   }
 
   #measureFiles(): DirectoryUsage {

@@ -37,6 +37,8 @@ export interface DiskSpace {
   readonly freeBytes: number | null;
   /** The free space at which a node with a full disk accepts writes again. */
   readonly neededBytes: number;
+  /** Present while the disk is full for another reason than its free space: the cause, and the remedy. */
+  readonly limit?: string;
 }
 
 export function noSpaceByKind(): Record<SpaceKind, number> {

@@ -58,9 +58,14 @@ export function spaceSummaryText(spaces: readonly DiskSpace[]): string {
  * foreign files unless `showsNames` is set.
  */
 export function fullDiskAdvice(space: DiskSpace, showsNames: boolean): string {
-  const { freeBytes, neededBytes, outsideBytes } = space;
+  const { freeBytes, neededBytes, outsideBytes, limit } = space;
+  if (freeBytes !== null && freeBytes >= neededBytes)
+    return limit === undefined
+      ? `a write has failed although ${sizeText(freeBytes)} is free: if this persists, free more, or check the file system's metadata space, its snapshots and the volume below it`
+      : `${limit}; writes then resume by themselves`;
   const free = freeBytes === null ? '' : ` (now ${sizeText(freeBytes)})`;
   return [
+    ...(limit === undefined ? [] : [limit]),
     ...findingsOf(space, showsNames).map(({ text }) => text),
     ...(outsideBytes < NOTABLE_BYTES ? [] : [`files outside the data directory take ${sizeText(outsideBytes)}`]),
     `writes resume when twice --reserve, ${sizeText(neededBytes)}, is free${free}`,
@@ -69,7 +74,8 @@ export function fullDiskAdvice(space: DiskSpace, showsNames: boolean): string {
 
 export function fullDiskRemedy({ space }: NodeStatus): string {
   const general = 'free some space; reads and deletes still work';
-  return space === undefined ? general : `${general}; ${fullDiskAdvice(space, true)}`;
+  if (space === undefined) return general;
+  return space.limit === undefined ? `${general}; ${fullDiskAdvice(space, true)}` : fullDiskAdvice(space, true);
 }
 
 /** Returns one note for each kind of space that only the operator can free. */

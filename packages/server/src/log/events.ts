@@ -498,7 +498,7 @@ export const EVENTS = {
   'disk-full': {
     level: 'warn',
     text: 'disk is full: writes are rejected until space is freed; reads and deletes still work',
-    fields: {},
+    fields: { cause: 'the limit and its remedy, such as inodes or a quota; absent if free bytes are lacking' },
   },
   'disk-has-room': {
     level: 'info',

@@ -139,10 +139,10 @@ export class NodeStateLogger {
     this.#timer?.cancel();
   }
 
-  #pollEngine({ diskFull, damagedRanges, pressure, frozenMemtables, runs }: NodeStats['engine']): void {
+  #pollEngine({ diskFull, diskLimit, damagedRanges, pressure, frozenMemtables, runs }: NodeStats['engine']): void {
     const nowMs = this.#clock.monotonicMs();
     const full = this.#full.update(diskFull, nowMs);
-    if (full === 'began') this.#log.emit('disk-full', {});
+    if (full === 'began') this.#log.emit('disk-full', { cause: diskLimit });
     else if (full !== undefined) this.#log.emit('disk-has-room', { fullMs: full });
     if (damagedRanges > this.#damagedRanges) this.#log.emit('damage-found', { ranges: damagedRanges });
     this.#damagedRanges = damagedRanges;

@@ -15,13 +15,17 @@ import {
   read,
   readSync,
   type Stats,
+  statfsSync,
   write,
   writeSync,
 } from 'node:fs';
+import { dirname } from 'node:path';
 import { InvariantError } from '@torc/base/assert';
+import { DISK_LIMITS } from '@torc/base/disk-limits';
 import { DiskError, type DiskErrorCode, isError } from '@torc/base/errors';
 import type { AppendMode, DiskFile } from '@torc/base/ports/disk';
 import { NO_TASK_TIMER, TASK, type TaskTimer } from '@torc/base/ports/task-timer';
+import { errorCodeOf, fallbackOnSystemError } from '../process/error-code.ts';
 import { refillSpareDescriptors } from '../process/spare-descriptors.ts';
 import { BlockAlignedLogAppender } from './block-appender.ts';
 
@@ -242,13 +246,35 @@ const CODES: Readonly<Record<string, DiskErrorCode>> = {
   ENFILE: 'full',
 };
 
+const LIMITS: Readonly<Record<string, string>> = {
+  EDQUOT: DISK_LIMITS.quota,
+  EFBIG: DISK_LIMITS.fileSize,
+  EMFILE: DISK_LIMITS.openFiles,
+  ENFILE: DISK_LIMITS.openFiles,
+};
+
+/** XFS and ZFS derive their free inodes from the free blocks, so those count only while some blocks are free. */
+const NO_INODES = { maxInodes: 8, minBlocks: 256 };
+
+/** Names the limit behind a system error, unless it is the free space. Call it before any file is deleted. */
+export function diskLimitOfSystemError(error: unknown): string | undefined {
+  const code = errorCodeOf(error);
+  const { path, dest = path } = error as { path?: unknown; dest?: unknown };
+  if (code !== 'ENOSPC' || typeof dest !== 'string') return LIMITS[code];
+  return fallbackOnSystemError(undefined, () => {
+    const { files, ffree, bavail } = statfsSync(dirname(dest));
+    return files > 0 && ffree <= NO_INODES.maxInodes && bavail >= NO_INODES.minBlocks ? DISK_LIMITS.inodes : undefined;
+  });
+}
+
 /** Converts a system error into a `DiskError`. An error without an errno is a bug, and is rethrown. */
 export function systemErrorToDiskError(error: unknown, path: string): DiskError {
   if (error instanceof DiskError) return error;
   if (!isError(error) || !('errno' in error) || !('code' in error)) throw error;
   const code = String(error.code);
   const call = 'syscall' in error ? ` (${String(error.syscall)})` : '';
-  const wrapped = new DiskError(CODES[code] ?? 'io', path, `${code}${call}`);
+  const limit = diskLimitOfSystemError(error);
+  const wrapped = new DiskError(CODES[code] ?? 'io', path, `${code}${call}${limit === undefined ? '' : `: ${limit}`}`);
   wrapped.cause = error;
   return wrapped;
 }

@@ -1,5 +1,6 @@
 /** Wraps an in-process node's `Refusal` and disk errors in `TorcError`, with the original as the `cause`. */
 import { resolve } from 'node:path';
+import { diskLimitOf } from '@torc/base/disk-limits';
 import { DamageError, DiskError, Refusal, type RefusalCode, UnknownFormatError } from '@torc/base/errors';
 import type { PendingCall } from '@torc/client/api/call';
 import { TorcError, UnknownOutcome, type TorcErrorCode } from '@torc/client/api/errors';
@@ -50,7 +51,7 @@ export function toStartError(error: unknown, directory: string, remedyForDamage:
   if (!(error instanceof DiskError) || error.code === 'busy') return toTorcError(error);
   const isDirectory = error.path === '' || resolve(error.path) === resolve(directory);
   const problem = isDirectory ? error.detail : error.message;
-  const explanation = EXPLANATIONS[errorCodeOf(error.cause)];
+  const explanation = diskLimitOf(error) === undefined ? EXPLANATIONS[errorCodeOf(error.cause)] : undefined;
   return failed(error.code === 'full' ? 'full' : 'io', explanation ? `${explanation}: ${problem}` : problem);
 }
 
