@@ -1,20 +1,28 @@
 /** The change feed through the CLI and through server-sent events, and after the restore of a checkpoint. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import { chmodSync, chownSync, lstatSync, readdirSync, statSync, writeFileSync } from 'node:fs';
+import { createServer, request } from 'node:http';
 import { join } from 'node:path';
 import process from 'node:process';
+import { Readable } from 'node:stream';
 import { test, type TestContext } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import { HttpClient, httpPortOf } from '@torc/testkit/clients/http-client';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { chromiumMissing, launchChromium } from '@torc/testkit/processes/chromium';
+import { installEarlierRelease } from '@torc/testkit/processes/release';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { metricValueOf, scrape } from '@torc/testkit/processes/metrics';
 import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { until } from '@torc/testkit/until';
+import { connect } from 'torc/client';
+import { documentedCodeBlocks } from '../manual/code-blocks.ts';
 
 const LIMIT_MS = 60_000;
+const RELEASE = installEarlierRelease('c59b188f');
 
 async function start(t: TestContext, ...flags: string[]) {
   const [node, place] = [await TorcProcess.start(...flags), new TorcShellSandbox()];
@@ -24,6 +32,12 @@ async function start(t: TestContext, ...flags: string[]) {
     return replyToText(await client.command(...words));
   };
   return { node, place, ask, sh: (line: string) => place.sh(line, node.port) };
+}
+
+async function firstEvent(port: number, query: string): Promise<string> {
+  const { body } = await fetch(`http://127.0.0.1:${port}/v1/changes?${query}`);
+  for await (const text of body?.pipeThrough(new TextDecoderStream()) ?? []) return text;
+  return assert.fail('the stream is empty');
 }
 
 test('torc changes continues from its cursor file, and torc db and the metrics show the feed', async (t) => {
@@ -70,6 +84,102 @@ test('torc changes keeps the link, mode and owner of its cursor file, and lists 
   assert.deepEqual([(await changes('shop:')).text, (await sh('cat link.tmp; ls state')).text], ['', 'mine\ncursor\n']);
 });
 
+test('idle readers send no commands, and leave none waiting', async (t) => {
+  const { node, ask } = await start(t, '--http-port', '0');
+  await ask('TORC.FEED', 'START');
+  const figure = async (section: string, name: RegExp) => Number(name.exec(await ask('INFO', section))?.[1]);
+  const blocked = (count: number) =>
+    until(`${count} readers wait`, 5000, async () => (await figure('clients', /blocked_clients:(\d+)/)) === count);
+  const reads = () => figure('commandstats', /torc.feed\|read:calls=(\d+)/);
+  const leaving = new AbortController();
+  const { signal } = leaving;
+  t.after(() => leaving.abort());
+  await using store = await connect(`redis://127.0.0.1:${node.port}`);
+  const loop = Readable.from(store.changes({ signal })).toArray();
+  const stream = await fetch(`http://127.0.0.1:${httpPortOf(node)}/v1/changes`, { signal });
+  await blocked(2);
+  const before = await reads();
+  await setTimeout(1000);
+  assert.equal(await reads(), before);
+  leaving.abort();
+  await Promise.all([loop, assert.rejects(stream.text()), blocked(0)]);
+});
+
+test('a listing may outlast the retention, but a reader whose single pages do gets an error', async (t) => {
+  const { node } = await start(t);
+  await using store = await connect(`redis://127.0.0.1:${node.port}`);
+  const view = store.json<number>('k');
+  await view.putMany(Array.from({ length: 8000 }, (_, n) => [String(n), n]));
+  await store.startFeed({ keepSeconds: 2 });
+  const copy = new Map<string, number | undefined>();
+  let [listings, writes] = [0, 0];
+  for await (const page of view.changes()) {
+    assert.ok((listings += Number(page.beginsListing)) === 1, 'the listing starts again');
+    for (const [id, value] of page.changes) copy.set(id, value);
+    if (page.isCurrent) break;
+    if (page.cursor !== undefined) continue;
+    await view.put(String((writes += 1)), -writes);
+    await setTimeout(300);
+  }
+  assert.ok(writes * 300 > 2200, 'the listing must outlast the retention');
+  assert.deepEqual(copy, new Map((await Readable.from(view.entries()).toArray()) as [string, number][]));
+
+  await store.startFeed({ keepSeconds: 1 });
+  const reported: string[] = [];
+  const slowly = async (): Promise<void> => {
+    for await (const page of view.changes({ onRetry: ({ code }) => reported.push(code) })) {
+      if (!page.beginsListing) continue;
+      assert.ok((listings += 1) < 6, 'the listing starts again without end');
+      const present = String(await store.command(['TORC.FEED', 'CURSOR']));
+      await view.put('0', listings);
+      await until('the change is trimmed', LIMIT_MS, () =>
+        store.command(['TORC.FEED', 'READ', present]).then(
+          () => false,
+          () => true,
+        ),
+      );
+    }
+  };
+  await assert.rejects(slowly(), { code: 'resync', message: /listed 3 times.*no longer has the changes.*--keep/ });
+  assert.deepEqual(reported, ['resync', 'resync']);
+});
+
+test('a reader follows a node of 0.6, and waits after its upgrade', { skip: RELEASE.missing }, async () => {
+  await using node = await TorcProcess.beginRelease(RELEASE.checkout, '--port', String(await freePorts(1)));
+  await node.ready();
+  await using store = await connect(`redis://127.0.0.1:${node.port}`);
+  await store.startFeed();
+  const view = store.json<number>('k');
+  const seen: unknown[] = [];
+  const loop = (async () => {
+    for await (const page of view.changes()) seen.push(...(page.endsListing ? ['listed'] : []), ...page.changes.flat());
+  })();
+  await until('the listing ends', LIMIT_MS, () => seen.length === 1);
+  await view.put('old', 1);
+  await until('the change arrives', LIMIT_MS, () => seen.length === 3);
+  assert.equal(await node.stop(), 0);
+  await node.upgrade();
+  await until('the reader waits', LIMIT_MS, async () =>
+    String(await store.command(['INFO', 'clients'])).includes('blocked_clients:1'),
+  );
+  await view.put('new', 2);
+  await until('the change arrives', LIMIT_MS, () => seen.length >= 5);
+  await Promise.all([store.close(), loop]);
+  assert.deepEqual(seen, ['listed', 'old', 1, 'new', 2]);
+});
+
+test('a waiting stream gets no change after its password is removed', async (t) => {
+  const { node, ask } = await start(t, '--http-port', '0');
+  await ask('TORC.FEED', 'START');
+  await ask('ACL', 'SETUSER', 'app', 'on', '>old', '+@all', '~*');
+  const headers = { authorization: `Basic ${btoa('app:old')}` };
+  const stream = await fetch(`http://127.0.0.1:${httpPortOf(node)}/v1/changes`, { headers });
+  await until('the stream waits', LIMIT_MS, async () => (await ask('INFO', 'clients')).includes('blocked_clients:1'));
+  await ask('ACL', 'SETUSER', 'app', '<old', '>new');
+  await ask('SET', 'secret', 'v');
+  assert.match(await stream.text(), /"changes":\[\],"current":true}\n\nevent: failure\n.*NOAUTH/);
+});
+
 test('a restored checkpoint refuses the cursors from before it', async (t) => {
   const { node, ask } = await start(t);
   await ask('TORC.FEED', 'START');
@@ -91,6 +201,9 @@ test("a browser's EventSource resumes after a restart, and gets keys as text", {
   assert.equal((await http.get('/v1/changes')).outcome, '409 NOFEED');
   await ask('TORC.FEED', 'START');
   assert.equal((await http.get('/v1/changes?cursor=nonsense')).outcome, '400 ERR');
+  const narrow = /^id: (.*)/m.exec(await firstEvent(port, 'prefix=shop:eu:'))?.[1];
+  assert.match(await firstEvent(port, `prefix=shop:eu:&cursor=${narrow}`), /^event: changes/);
+  assert.match(await firstEvent(port, `prefix=shop:&cursor=${narrow}`), /^event: resync/);
 
   await using browser = await launchChromium();
   const page = await browser.newPage();
@@ -117,4 +230,50 @@ test("a browser's EventSource resumes after a restart, and gets keys as text", {
   await expect('k while away');
   await ask('TORC.FEED', 'STOP');
   await expect('failure');
+});
+
+test("the manual's loop for browsers survives a proxy's 502 and a failed listing", {
+  skip: chromiumMissing,
+}, async (t) => {
+  const [port = 0, proxyPort = 0] = await freePorts(2);
+  const { node, ask } = await start(t, '--http-port', String(port));
+  await ask('TORC.FEED', 'START');
+  let refusals = 0;
+  const proxy = createServer(({ url: path, headers }, outgoing) => {
+    const upstream = request({ host: '127.0.0.1', port, path, headers }, (answer) => {
+      // As compressing middleware does, hold back a body that may be transformed.
+      const isHeld = path?.startsWith('/v1/changes') && !answer.headers['cache-control']?.includes('no-transform');
+      if (!isHeld)
+        answer.on('error', () => outgoing.destroy()).pipe(outgoing.writeHead(answer.statusCode ?? 0, answer.headers));
+    });
+    upstream.on('error', () => outgoing.writeHead(502).end(String((refusals += 1)))).end();
+    outgoing.on('close', () => upstream.destroy());
+  }).listen(proxyPort, '127.0.0.1');
+  t.after(() => proxy.close().closeAllConnections());
+  await once(proxy, 'listening');
+
+  await using browser = await launchChromium();
+  const page = await browser.newPage();
+  await page.goto(`http://127.0.0.1:${proxyPort}/v1/keys`);
+  const block = documentedCodeBlocks().find(
+    ({ page, language }) => page.endsWith('using/change-feed.md') && language === 'js',
+  );
+  await page.evaluate(`
+    globalThis.seen = [];
+    ${block?.lines.join('\n')}
+    const list = () => { if (seen.push('list') === 1) throw new Error('the first listing fails'); };
+    void follow('a b', list, (changes) => seen.push(...changes.map(({ key }) => key)));
+  `);
+  const expect = async (...seen: string[]): Promise<void> => {
+    await until(seen.join(), LIMIT_MS, async () => Number(await page.evaluate('seen.length')) >= seen.length);
+    assert.deepEqual(await page.evaluate('seen'), seen);
+  };
+  await expect('list', 'list');
+  await ask('SET', 'a b1', 'v');
+  await expect('list', 'list', 'a b1');
+  assert.equal(await node.stop(), 0);
+  await until('the proxy answers 502 twice', LIMIT_MS, () => refusals >= 2);
+  await node.restart();
+  await ask('SET', 'a b2', 'v');
+  await expect('list', 'list', 'a b1', 'a b2');
 });

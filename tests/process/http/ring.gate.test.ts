@@ -309,6 +309,12 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
     }
   });
 
+  test('a proxy may not compress a stream of events', async () => {
+    await first.post('/db/1', ['TORC.FEED', 'START']);
+    const { status, headers } = await first.send('HEAD', '/v1/changes?db=1&cursor=');
+    assert.deepEqual([status, headers['cache-control']], [200, 'no-store, no-transform']);
+  });
+
   test('without a majority, a strict read gets 503 with Retry-After', async () => {
     await Promise.all([2, 3, 4].map((node) => ring.node(node).kill()));
     const { status, headers } = await first.get('/v1/keys/counter?level=strict');

@@ -1,6 +1,7 @@
 /** `torc changes`: follows a database's change feed, and prints it as JSON Lines. */
 import { readFile } from 'node:fs/promises';
 import process from 'node:process';
+import { setTimeout } from 'node:timers/promises';
 import type { ChangePage, KeyChange } from '@torc/client/api/feed-follower';
 import { toJsonBytes } from '@torc/server/bytes-text';
 import { OWNER_ONLY_FILE_MODE } from '@torc/server/process/file-access';
@@ -18,6 +19,7 @@ interface ChangesFlags extends KeyCommandFlags {
 
 const WARN_EVERY_MS = 10_000;
 const GIVE_UP_MS = 30_000;
+const SAVE_EVERY_MS = 100;
 
 export function changesCommand(): Command {
   const command = new Command('changes')
@@ -48,7 +50,8 @@ export function changesCommand(): Command {
 async function run(flags: ChangesFlags): Promise<void> {
   const { cursorFile, follow, prefix } = flags;
   await withStoreConnection(flags, async (store) => {
-    let cursor = cursorFile === undefined ? undefined : await readCursor(cursorFile);
+    const cursor = cursorFile === undefined ? undefined : await readCursor(cursorFile);
+    const saver = cursorFile === undefined ? undefined : new CursorSaver(cursorFile, cursor);
     let [pageMs, warnedMs] = [performance.now(), -Infinity];
     const onRetry = (error: Error): void => {
       if (!follow && performance.now() > pageMs + GIVE_UP_MS) throw error;
@@ -56,14 +59,56 @@ async function run(flags: ChangesFlags): Promise<void> {
       warnedMs = performance.now();
       process.stderr.write(`torc: ${error.message}: trying again\n`);
     };
-    for await (const page of store.changes({ prefix, cursor, onRetry })) {
-      await new Promise<void>((resolve) => void process.stdout.write(linesOf(page), (error) => error ?? resolve()));
-      if (cursorFile !== undefined && page.cursor !== cursor) await saveCursor(cursorFile, page.cursor);
-      [cursor, pageMs] = [page.cursor, performance.now()];
-      if (page.isCurrent && !follow) break;
+    try {
+      for await (const page of store.changes({ prefix, cursor, onRetry, ...(saver && { signal: saver.failed }) })) {
+        await new Promise<void>((resolve) => void process.stdout.write(linesOf(page), (error) => error ?? resolve()));
+        saver?.save(page.cursor);
+        pageMs = performance.now();
+        if (page.isCurrent && !follow) break;
+      }
+    } finally {
+      await saver?.finish();
     }
     return 0;
   });
+}
+
+/** Saves the newest cursor in the background, so that syncs neither delay the output nor keep the disk busy. */
+class CursorSaver {
+  readonly #file: string;
+  readonly #failure = new AbortController();
+  #newest: string | undefined;
+  #saving: Promise<void> | undefined;
+
+  constructor(file: string, saved: string | undefined) {
+    this.#file = file;
+    this.#newest = saved;
+  }
+
+  get failed(): AbortSignal {
+    return this.#failure.signal;
+  }
+
+  save(cursor: string | undefined): void {
+    if (cursor === this.#newest) return;
+    this.#newest = cursor;
+    this.#saving ??= this.#saveNewest().catch((error: unknown) => this.#failure.abort(error));
+  }
+
+  /** Rejects if a cursor could not be saved. */
+  async finish(): Promise<void> {
+    await this.#saving;
+    this.failed.throwIfAborted();
+  }
+
+  async #saveNewest(): Promise<void> {
+    let saved: string | undefined;
+    do {
+      saved = this.#newest;
+      await Promise.all([saveCursor(this.#file, saved), setTimeout(SAVE_EVERY_MS)]);
+    } while (saved !== this.#newest);
+    this.#saving = undefined;
+  }
 }
 
 function linesOf({ beginsListing, changes, endsListing }: ChangePage<KeyChange>): string {

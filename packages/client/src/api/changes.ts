@@ -1,19 +1,29 @@
 /** Follows the change feed of a store's database, with `TORC.FEED`. */
-import { CALL_OPTIONS, type CallOptions } from './call.ts';
+import { CALL_OPTIONS, type CallOptions, MAX_TIMEOUT_MS } from './call.ts';
 import { TorcError } from './errors.ts';
 import { type ChangePage, type FeedReply, type FeedSource, followFeed, type KeyChange } from './feed-follower.ts';
 import { endlessIteration, isEndOfIteration, waitUnlessEnded } from './key-wait.ts';
 import type { KnownOptions } from './options.ts';
+import type { RawCommand } from './raw-command.ts';
+import type { ScriptValue } from './script-value.ts';
 import { closedError, type StoreCalls } from './store-calls.ts';
 import { bytesIn, listIn, textIn } from './views/replies.ts';
 
-/** The options of `changes`. The timeout applies to each request, and a request that fails is repeated. */
+/** How long one read waits for a change. Published in `docs/reference/limits.md`. */
+const WAIT_MS = 10_000;
+
+/** A node of 0.6 refuses the options of CURSOR, and LABEL and BLOCK, with these. */
+const UNKNOWN_OPTION = /^ERR (syntax error|wrong number of arguments)/;
+
+type Words = RawCommand['words'];
+
+/** The options of `changes`. The timeout applies to each request, apart from its wait. A failed request is repeated. */
 export interface ChangesOptions extends Pick<CallOptions, 'timeoutMs'> {
-  /** The cursor of an earlier page with the same prefix. Without one, the present keys are listed first. */
+  /** The cursor of an earlier page. Without one, or with one of another prefix, the present keys are listed first. */
   readonly cursor?: string | undefined;
   /** Ends the loop without an error. */
   readonly signal?: AbortSignal;
-  /** Is called for each failure that the loop waits through. If it throws, the loop ends with that error. */
+  /** Is called for each failure that the loop waits through or lists again after. If it throws, the loop fails. */
   readonly onRetry?: ((error: TorcError) => void) | undefined;
 }
 
@@ -66,9 +76,11 @@ function sourceOf<Change>(
   { calls, fetch, prefix, type }: FollowedKeys<Change>,
   options: CallOptions,
 ): FeedSource<Change> {
+  const requests = new FeedRequests(calls, options, prefix, type);
   return {
-    takeCursor: async () => textIn(await calls.sendToAnyNode(['TORC.FEED', 'CURSOR'], options)),
-    read: (cursor) => readFeed(calls, ['TORC.FEED', 'READ', cursor, 'PREFIX', prefix], options),
+    takeCursor: () => requests.takeCursor(),
+    read: (cursor, mayWait) => requests.read(cursor, mayWait),
+    canWait: () => !requests.isOldRing,
     list: () => calls.pages(prefix, { ...options, level: 'strict' }, type),
     fetch,
     pause: (ms) => waitUnlessEnded(calls, options.signal, ms),
@@ -76,19 +88,69 @@ function sourceOf<Change>(
   };
 }
 
-async function readFeed(
-  calls: StoreCalls,
-  words: readonly (string | Uint8Array)[],
-  options: CallOptions,
-): Promise<FeedReply | undefined> {
-  try {
-    const [cursor, isCurrent, pairs] = listIn(await calls.sendToAnyNode(words, options));
+class FeedRequests {
+  /** Whether a node of 0.6 has answered. It ends with the first cursor that shows that all members are upgraded. */
+  isOldRing = false;
+  readonly #calls: StoreCalls;
+  readonly #options: CallOptions;
+  readonly #prefix: Words;
+  /** A listing of one type lacks the other keys, so its cursor must not serve a reader of all types. */
+  readonly #label: Words;
+
+  constructor(calls: StoreCalls, options: CallOptions, prefix: Uint8Array, type: string | undefined) {
+    this.#calls = calls;
+    this.#options = options;
+    this.#prefix = ['PREFIX', prefix];
+    this.#label = type === undefined ? [] : ['LABEL', type];
+  }
+
+  async takeCursor(): Promise<string> {
+    return textIn(await this.#send(['TORC.FEED', 'CURSOR'], [...this.#prefix, ...this.#label], false));
+  }
+
+  async read(after: string, mayWait: boolean): Promise<FeedReply | undefined> {
+    const reply = await this.#send(['TORC.FEED', 'READ', after, ...this.#prefix], this.#label, mayWait);
+    const [cursor, isCurrent, pairs] = listIn(reply);
     const changes = listIn(pairs).map((pair) => ({ event: textIn(listIn(pair)[0]), key: bytesIn(listIn(pair)[1]) }));
     // An event that a later release adds may concern any key, as `all` does.
     return changes.every(isKeyChange) ? { cursor: textIn(cursor), isCurrent: isCurrent === 1, changes } : undefined;
-  } catch (error) {
-    if (!(error instanceof TorcError && error.code === 'resync')) throw error;
-    return undefined;
+  }
+
+  /** `added` has the words that a node of 0.6 does not know. */
+  async #send(words: Words, added: Words, mayWait: boolean): Promise<ScriptValue> {
+    if (!this.isOldRing) {
+      try {
+        const all = [...words, ...added];
+        return await (mayWait ? this.#wait(all) : this.#calls.sendToAnyNode(all, this.#options));
+      } catch (error) {
+        if (!(error instanceof TorcError && UNKNOWN_OPTION.test(error.message))) throw error;
+      }
+    }
+    const reply = await this.#calls.sendToAnyNode(words, this.#options);
+    const [version] = Buffer.from(textIn(Array.isArray(reply) ? listIn(reply)[0] : reply), 'base64url');
+    this.isOldRing = version === 1;
+    // A newer cursor would be tied to the missing label.
+    return this.isOldRing ? reply : this.#calls.sendToAnyNode([...words, ...added], this.#options);
+  }
+
+  /** The closing of the store ends the wait, as the signal does. */
+  async #wait(read: Words): Promise<ScriptValue> {
+    const calls = this.#calls;
+    const { signal, timeoutMs = calls.timeoutMs } = this.#options;
+    const words = [...read, 'BLOCK', String(WAIT_MS)];
+    const command: RawCommand = { words, key: undefined, access: 'read', mayBlock: true, runsScript: false };
+    const ending = new AbortController();
+    const end = (): void => ending.abort();
+    if (signal?.aborted === true) end();
+    signal?.addEventListener('abort', end);
+    calls.closeListeners.add(end);
+    try {
+      const options = { signal: ending.signal, timeoutMs: Math.min(MAX_TIMEOUT_MS, WAIT_MS + timeoutMs) };
+      return await calls.run(options, false, (call) => calls.driver.command(command, call));
+    } finally {
+      signal?.removeEventListener('abort', end);
+      calls.closeListeners.delete(end);
+    }
   }
 }
 

@@ -24,7 +24,8 @@
  * - `protocol`: a node sent a malformed reply.
  * - `script`: a Lua script is invalid, was stopped, or raised or returned an error. It may have written before that.
  * - `no-feed`: the database has no change feed.
- * - `resync`: the change feed cannot continue from this cursor. `changes` handles that itself.
+ * - `resync`: the change feed cannot continue from this cursor. `changes` lists the keys again, and fails only if
+ *   three listings in a row are too slow for the retention.
  */
 export type TorcErrorCode =
   | 'invalid'

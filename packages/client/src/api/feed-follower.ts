@@ -3,9 +3,10 @@
  *
  * 1. A listing begins after its cursor was taken, so the feed names every key that changes during it.
  * 2. A page has a cursor only if it and the earlier pages have every change up to there.
+ * 3. A read waits only if the last page was current, because the reader would not learn that it has caught up.
  */
 import { bytesToMapKey } from './bytes.ts';
-import { isTransient, type TorcError } from './errors.ts';
+import { isTransient, TorcError } from './errors.ts';
 
 /** A change of a key. A listed key counts as written. */
 export interface KeyChange<Key = Uint8Array> {
@@ -17,7 +18,7 @@ export interface KeyChange<Key = Uint8Array> {
 export interface ChangePage<Change> {
   /** This page begins a listing of all keys. A copy must drop the keys that the listing lacks, or start empty. */
   readonly beginsListing: boolean;
-  /** A key may appear although its value has not changed. */
+  /** A key may appear although its value has not changed. A long listing also has the changes made meanwhile. */
   readonly changes: Change[];
   readonly endsListing: boolean;
   /** Whether the reader now has every change that was acknowledged before this page was read. */
@@ -35,8 +36,10 @@ export interface FeedReply {
 /** A transient `TorcError` from any method causes another attempt. */
 export interface FeedSource<Change> {
   takeCursor(): Promise<string>;
-  /** Resolves to `undefined` if the feed cannot name the changed keys. */
-  read(cursor: string): Promise<FeedReply | undefined>;
+  /** Resolves to `undefined`, or rejects with `resync`, if the feed cannot name the changed keys. */
+  read(cursor: string, mayWait: boolean): Promise<FeedReply | undefined>;
+  /** Whether `read` can wait for a change. Otherwise the feed is polled. */
+  canWait?(): boolean;
   list(): AsyncIterable<readonly Uint8Array[]>;
   /** Converts the first `count` changes, of which there must be at least one. It may omit some. */
   fetch(changes: readonly KeyChange[]): Promise<{ readonly fetched: Change[]; readonly count: number }>;
@@ -50,53 +53,83 @@ const POLL_MS = 100;
 const RETRY_MS = 250;
 /** Changes of other keys move the cursor too. A page without changes reports that at most this often. */
 const EMPTY_PAGE_MS = 5000;
+/** A listing reads the feed this often, so that its cursor stays within the retention, which is at least 1 s. */
+const CATCH_UP_MS = 500;
+const MAX_OVERTAKEN_LISTINGS = 3;
+
+/** The other causes of `resync` do not depend on the reader's speed. */
+const OVERTAKEN = 'the feed no longer has the changes';
 
 const PLAIN = { beginsListing: false, endsListing: false, isCurrent: false };
 
 type Pages<Change, Result> = AsyncGenerator<ChangePage<Change>, Result, undefined>;
 
 export async function* followFeed<Change>(source: FeedSource<Change>, saved: string | undefined): Pages<Change, void> {
-  for (let cursor = saved; ; cursor = undefined) yield* changesAfter(source, cursor ?? (yield* listing(source)));
-}
-
-/** Returns the cursor from before the listing. */
-async function* listing<Change>(source: FeedSource<Change>): Pages<Change, string> {
-  for (; ; await source.pause(RETRY_MS)) {
-    const cursor = await untilDone(source, () => source.takeCursor());
-    let beginsListing = true;
-    let failure: TorcError | undefined;
-    for await (const keys of untilFailure(source.list(), (error) => (failure = error))) {
-      const listed = keys.map((key) => ({ event: 'write', key }) as const);
-      for await (const { changes } of fetchAll(source, listed)) {
-        yield { ...PLAIN, beginsListing, changes, cursor: undefined };
-        beginsListing = false;
-      }
-    }
-    if (failure !== undefined) {
-      source.onRetry?.(failure);
-      continue;
-    }
-    yield { ...PLAIN, beginsListing, changes: [], endsListing: true, cursor };
-    return cursor;
+  if (saved !== undefined) yield* changesAfter(source, saved);
+  for (let overtaken = 0; ; ) {
+    const listed = yield* listing(source);
+    const failure = typeof listed === 'string' ? yield* changesAfter(source, listed) : listed;
+    if (failure === undefined) overtaken = 0;
+    else if (failure.message.includes(OVERTAKEN) && (overtaken += 1) === MAX_OVERTAKEN_LISTINGS) {
+      const text = `the keys were listed ${overtaken} times, but ${OVERTAKEN} made meanwhile`;
+      throw new TorcError('resync', `${text}: read faster, or raise --keep of torc db feed`, { cause: failure });
+    } else source.onRetry?.(failure);
+    if (failure !== undefined && failure.code !== 'resync') await source.pause(RETRY_MS);
   }
 }
 
-/** Returns when the keys must be listed again. */
-async function* changesAfter<Change>(source: FeedSource<Change>, first: string): Pages<Change, void> {
+/** Returns the cursor from which to continue, or the reason to list again. */
+async function* listing<Change>(source: FeedSource<Change>): Pages<Change, string | TorcError> {
+  let cursor = await untilDone(source, () => source.takeCursor());
+  let dueMs = source.monotonicMs() + CATCH_UP_MS;
+  let beginsListing = true;
+  const pageOf = (changes: Change[]): ChangePage<Change> => {
+    const page = { ...PLAIN, beginsListing, changes, cursor: undefined };
+    beginsListing = false;
+    return page;
+  };
+  async function* catchUp(): Pages<Change, TorcError | undefined> {
+    while (source.monotonicMs() >= dueMs) {
+      const reply = await readAfter(source, cursor, false);
+      if (reply instanceof TorcError) return reply;
+      for await (const { changes } of fetchAll(source, newestOfEachKey(reply.changes))) yield pageOf(changes);
+      if (reply.isCurrent || reply.cursor === cursor) dueMs = source.monotonicMs() + CATCH_UP_MS;
+      ({ cursor } = reply);
+    }
+    return undefined;
+  }
+  let failure: TorcError | undefined;
+  for await (const keys of untilFailure(source.list(), (error) => (failure = error))) {
+    const listed = keys.map((key) => ({ event: 'write', key }) as const);
+    for await (const { changes, isLast } of fetchAll(source, listed)) {
+      yield pageOf(changes);
+      if (!isLast && (failure = yield* catchUp())) return failure;
+    }
+    if ((failure = yield* catchUp())) return failure;
+  }
+  if (failure !== undefined) return failure;
+  yield { ...pageOf([]), endsListing: true, cursor };
+  return cursor;
+}
+
+/** Returns when the keys must be listed again: with the reason if no page was current. */
+async function* changesAfter<Change>(source: FeedSource<Change>, first: string): Pages<Change, TorcError | undefined> {
   let shown = { cursor: first, isCurrent: false, atMs: source.monotonicMs() };
-  for (let cursor = first; ; ) {
+  for (let [cursor, wasCurrent] = [first, false]; ; ) {
     const after = cursor;
+    const reply = await readAfter(source, after, shown.isCurrent);
+    if (reply instanceof TorcError) return wasCurrent ? undefined : reply;
     const readMs = source.monotonicMs();
-    const reply = await untilDone(source, () => source.read(after));
-    if (reply === undefined) return;
     const { isCurrent } = reply;
     ({ cursor } = reply);
+    wasCurrent ||= isCurrent;
     for await (const { changes, isLast } of fetchAll(source, newestOfEachKey(reply.changes)))
       yield isLast ? { ...PLAIN, changes, isCurrent, cursor } : { ...PLAIN, changes, cursor: after };
     const isDue = (isCurrent && !shown.isCurrent) || (cursor !== shown.cursor && readMs >= shown.atMs + EMPTY_PAGE_MS);
     if (reply.changes.length === 0 && isDue) yield { ...PLAIN, changes: [], isCurrent, cursor };
     if (reply.changes.length > 0 || isDue) shown = { cursor, isCurrent, atMs: readMs };
-    if (isCurrent) await source.pause(Math.max(0, readMs + POLL_MS - source.monotonicMs()));
+    if (isCurrent && source.canWait?.() !== true)
+      await source.pause(Math.max(0, readMs + POLL_MS - source.monotonicMs()));
   }
 }
 
@@ -124,14 +157,32 @@ function newestOfEachKey(changes: readonly KeyChange[]): KeyChange[] {
   return [...newest.values()];
 }
 
-async function untilDone<T>(source: FeedSource<unknown>, attempt: () => Promise<T>): Promise<T> {
-  for (; ; await source.pause(RETRY_MS)) {
+/** A retry does not wait, so that a reader makes progress even if it cannot get a connection of its own. */
+async function readAfter(
+  source: FeedSource<unknown>,
+  cursor: string,
+  mayWait: boolean,
+): Promise<FeedReply | TorcError> {
+  return untilDone(source, async (isRetry) => {
     try {
-      return await attempt();
+      const reply = await source.read(cursor, mayWait && !isRetry);
+      return reply ?? new TorcError('resync', 'the feed cannot name the changed keys, as after a large flush');
+    } catch (error) {
+      if (!(error instanceof TorcError && error.code === 'resync')) throw error;
+      return error;
+    }
+  });
+}
+
+async function untilDone<T>(source: FeedSource<unknown>, attempt: (isRetry: boolean) => Promise<T>): Promise<T> {
+  for (let isRetry = false; ; isRetry = true) {
+    try {
+      return await attempt(isRetry);
     } catch (error) {
       if (!isTransient(error)) throw error;
       source.onRetry?.(error);
     }
+    await source.pause(RETRY_MS);
   }
 }
 

@@ -23,6 +23,7 @@ const STATEFUL = new Set(
 );
 
 const BLOCKING = /^(b[lr]pop|blmove|blmpop|brpoplpush|bzpopmin|bzpopmax|bzmpop)$/;
+const MAY_HAVE_BLOCK = /^(xread|torc\.feed$)/;
 
 const KEY_IS_SECOND = /^(bitop|[lz]mpop|memory|msetex|object|[sz]intercard|xgroup|xinfo|zdiff|zinter|zunion)$/;
 const KEY_IS_THIRD = /^(eval|fcall|b[lz]mpop)/;
@@ -35,7 +36,7 @@ export function rawCommandOf(given: readonly (Bytes | number)[]): RawCommand {
     const advice = 'use transaction, subscribe, or a Redis client';
     throw new TorcError('invalid', `${name.toUpperCase()} depends on the state of a connection: ${advice}`);
   }
-  const mayBlock = BLOCKING.test(name) || (name.startsWith('xread') && words.some((word) => wordOf(word) === 'block'));
+  const mayBlock = BLOCKING.test(name) || (MAY_HAVE_BLOCK.test(name) && words.some((word) => wordOf(word) === 'block'));
   return {
     words,
     key: words[keyIndexOf(name, words)],

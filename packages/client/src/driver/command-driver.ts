@@ -134,10 +134,9 @@ export class RedisCommandStoreDriver implements StoreDriver {
         return pageBy(name);
       });
       cursor = page.cursor;
-      const keys = page.keys.filter((key) =>
+      yield page.keys.filter((key) =>
         equalBytes(key, 0, Math.min(key.length, prefix.length), prefix, 0, prefix.length),
       );
-      if (keys.length > 0) yield keys;
     } while (cursor !== '0');
   }
 

@@ -2,6 +2,7 @@
  * The client's connection to one node. It is opened on demand and reopened after a failure. The endpoint also tracks
  * the consistency level that is set on the connection, and a backoff after failures.
  */
+import type { Timer } from '@torc/base/ports/clock';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import type { PendingCall } from '../api/call.ts';
@@ -16,6 +17,8 @@ const FIRST_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 2000;
 /** A connection that has not answered its first request after this long is replaced. */
 const PROBE_MS = 3000;
+/** Interval at which the unused connections of blocking commands are closed, except one. */
+const SPARE_MS = 5000;
 
 const PING = encodeRespCommand(['PING']);
 const INTERNAL = { isOver: false, isInternal: true, onSend: (): void => {} };
@@ -41,9 +44,10 @@ export class Endpoint {
   #pipeline: Pipeline | undefined;
   /** Replaced connections that still have pending requests. */
   readonly #retired = new Set<Pipeline>();
-  /** The connections of blocking commands: those in use, and one that is kept for the next command. */
+  /** The connections of blocking commands: those in use, and those that are kept for the next commands. */
   readonly #blocked = new Set<Endpoint>();
-  #spare: Endpoint | undefined;
+  readonly #spares: Endpoint[] = [];
+  #spareTimer: Timer | undefined;
   /** The level last set on this connection with `TORC.LEVEL`. */
   #connectionLevel: ConnectionLevel = 'default';
   #isClosed = false;
@@ -129,24 +133,25 @@ export class Endpoint {
     connectionLevel?: ConnectionLevel,
   ): Promise<Reply> {
     if (this.#isClosed) throw new TorcError('closed', 'the connection was closed by the client');
-    const own = this.#spare ?? new Endpoint(this.#platform, { ...this.#options, lost: () => {} });
-    this.#spare = undefined;
+    const own = this.#spares.pop() ?? new Endpoint(this.#platform, { ...this.#options, lost: () => {} });
     this.#blocked.add(own);
     call.whenInterrupted(() => own.close());
+    // The library's reads end their wait before their timeout, so a timeout means that the node may hang.
+    if (!call.isWrite) this.failIfSilent(call);
     try {
       const reply = await own.ask(args, call, connectionLevel);
-      if (!call.isOver && !own.#isClosed) this.#spare ??= own;
+      if (!call.isOver && !own.#isClosed && this.#spares.push(own) > 1)
+        this.#spareTimer ??= this.#platform.clock.setTimer(SPARE_MS, () => this.#closeSpares(1), 'background');
       return reply;
     } finally {
       this.#blocked.delete(own);
-      if (this.#spare !== own) own.close();
+      if (this.#spares.at(-1) !== own) own.close();
     }
   }
 
   /** Closes the connection once all pending requests are answered. Used when the node has left the slot table. */
   retire(): void {
-    this.#spare?.close();
-    this.#spare = undefined;
+    this.#closeSpares(0);
     const pipeline = this.#pipeline;
     if (pipeline === undefined || pipeline.hasEnded) return;
     this.#pipeline = undefined;
@@ -156,10 +161,7 @@ export class Endpoint {
 
   get hasConnection(): boolean {
     return (
-      this.#retired.size > 0 ||
-      this.#blocked.size > 0 ||
-      this.#spare !== undefined ||
-      this.#pipeline?.hasEnded === false
+      this.#retired.size > 0 || this.#blocked.size > 0 || this.#spares.length > 0 || this.#pipeline?.hasEnded === false
     );
   }
 
@@ -168,7 +170,13 @@ export class Endpoint {
     this.#isClosed = true;
     this.#pipeline?.close();
     for (const one of [...this.#retired, ...this.#blocked]) one.close();
-    this.#spare?.close();
+    this.#closeSpares(0);
+  }
+
+  #closeSpares(keptCount: number): void {
+    this.#spareTimer?.cancel();
+    this.#spareTimer = undefined;
+    for (const spare of this.#spares.splice(keptCount)) spare.close();
   }
 
   #connected(): Pipeline {

@@ -65,9 +65,10 @@ function adviceHeadersFor({ status, code, message }: HttpError): HeaderFields {
   return { 'retry-after': String(Math.max(1, Math.ceil(delayMs / 1000))) };
 }
 
-/** `x-accel-buffering` keeps nginx from holding events back. */
+/** `x-accel-buffering` keeps nginx from holding events back, and `no-transform` a proxy that compresses. */
 export const EVENT_STREAM_HEADERS: Readonly<Record<string, string>> = {
   ...SECURITY_HEADERS,
+  'cache-control': 'no-store, no-transform',
   'content-type': 'text/event-stream',
   'x-accel-buffering': 'no',
 };

@@ -1,6 +1,7 @@
 /** The library's readers of the change feed, for every form of store and layout. */
 import assert from 'node:assert/strict';
 import { afterEach, beforeEach, it } from 'node:test';
+import { setTimeout } from 'node:timers/promises';
 import type { ChangePage, Store } from 'torc';
 import { z } from 'zod';
 import { promptly } from './conformance.ts';
@@ -51,6 +52,35 @@ export function describeChanges(newStore: () => Store | Promise<Store>): void {
     await other.set('set').add('member');
     const { changes } = await untilCurrent(store.changes({ prefix: 's', cursor }));
     assert.deepEqual(changes, [{ event: 'write', key: Buffer.from('set') }]);
+  });
+
+  it('a cursor leads to a new listing with another prefix, and between a view and a store', async () => {
+    await other.json('shop:').putMany([
+      ['eu:1', 1],
+      ['us:1', 2],
+    ]);
+    const { cursor } = await untilCurrent(store.json('shop:eu:').changes());
+    const wider = await untilCurrent(store.json('shop:').changes({ cursor }));
+    assert.deepEqual([wider.changes[0], wider.changes.length], ['begin', 4]);
+    const names = await untilCurrent(store.changes({ prefix: 'shop:', cursor: wider.cursor }));
+    assert.equal(names.changes[0], 'begin');
+    for await (const page of store.json('shop:eu:').changes()) {
+      if (!page.endsListing) continue;
+      assert.equal((await untilCurrent(store.json('shop:').changes({ cursor: page.cursor }))).changes[0], 'begin');
+      break;
+    }
+  });
+
+  it('a waiting loop delays no other call, and outlasts its timeout', async () => {
+    const pages = store.json('v:').changes({ timeoutMs: 500, onRetry: assert.ifError });
+    await untilCurrent(pages);
+    const next = untilCurrent(pages);
+    await setTimeout(700);
+    await promptly(store.json('v:').put('a', 1));
+    assert.deepEqual((await promptly(next)).changes, [['a', 1]]);
+    const left = pages.next();
+    await promptly(pages.return());
+    assert.equal((await left).done, true);
   });
 
   it('the values are listed again after a large flush, and after a restart of the feed', async () => {

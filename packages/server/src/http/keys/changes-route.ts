@@ -1,7 +1,7 @@
 /** The resource `/v1/changes`: a database's change feed as server-sent events. */
 import { once } from 'node:events';
 import type { ServerResponse } from 'node:http';
-import { setTimeout } from 'node:timers/promises';
+import { setImmediate, setTimeout } from 'node:timers/promises';
 import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import { z } from '@hono/zod-openapi';
 import type { HttpApp } from '../context.ts';
@@ -14,7 +14,7 @@ import { addRoute, type Route } from '../route.ts';
 import { pathOfKey } from './key-path.ts';
 
 /** Published in `docs/reference/limits.md`. */
-const POLL_MS = 100;
+const RETRY_MS = 250;
 /** A quiet stream gets an event this often. It keeps proxies from closing the stream, and moves the reader's cursor. */
 const QUIET_MS = 15_000;
 
@@ -48,17 +48,18 @@ async function followChanges(exchange: HttpExchange): Promise<Response> {
   const caller = await exchange.authenticate();
   const { db = 0, prefix = '', cursor } = parseQuery(QUERY, exchange.query);
   const { incoming, outgoing } = exchange;
-  const lastId = incoming.headers['last-event-id']?.toString() ?? '';
-  const reader = new EventReader(caller, db, Buffer.from(prefix, 'latin1'), lastId === '' ? cursor : lastId);
+  const after = incoming.headers['last-event-id']?.toString() || cursor || undefined;
+  const reader = new EventReader(caller, db, Buffer.from(prefix, 'latin1'), after);
   // A permanent error gets its status, which also ends a browser's attempts to reconnect.
   const first = await reader.next();
   const { signal } = caller;
   outgoing.writeHead(200, EVENT_STREAM_HEADERS).flushHeaders();
   try {
     for (let text = first; incoming.method !== 'HEAD'; text = await reader.next()) {
-      await send(outgoing, text, signal);
-      await setTimeout(reader.isBehind ? 0 : POLL_MS, undefined, { signal });
       if (!caller.isAuthenticated) throw new HttpError('NOAUTH', 'the credentials are no longer valid');
+      await send(outgoing, text, signal);
+      await (reader.hasFailed ? setTimeout(RETRY_MS, undefined, { signal }) : setImmediate());
+      signal.throwIfAborted();
     }
   } catch (error) {
     if (error instanceof HttpError && !signal.aborted)
@@ -76,7 +77,7 @@ async function send(outgoing: ServerResponse, text: string, signal: AbortSignal)
 }
 
 class EventReader {
-  isBehind = false;
+  hasFailed = false;
   readonly #caller: RequestCommandRunner;
   readonly #db: number;
   readonly #prefix: Uint8Array;
@@ -92,41 +93,45 @@ class EventReader {
 
   /** Resolves to the text to send, which may be empty. Rejects only with an error that another attempt would repeat. */
   async next(): Promise<string> {
-    this.isBehind = false;
+    this.hasFailed = false;
     try {
       return (this.#cursor === undefined ? undefined : await this.#read(this.#cursor)) ?? (await this.#restart());
     } catch (error) {
       if (!(error instanceof HttpError && error.status === HTTP_STATUS_BY_ERROR_CODE.UNAVAILABLE)) throw error;
-      return this.#isQuiet ? this.#noted(': waiting\n\n', false) : '';
+      this.hasFailed = true;
+      return this.#leftMs <= 0 ? this.#noted(': waiting\n\n', false) : '';
     }
   }
 
   /** Resolves to `undefined` if the feed cannot name the changed keys. */
   async #read(cursor: string): Promise<string | undefined> {
     const db = this.#db;
+    // A client that has caught up must learn it at once.
+    const block = this.#sent.isCurrent ? ['BLOCK', String(Math.max(1, Math.ceil(this.#leftMs)))] : [];
     const reply = await this.#caller
-      .run(['TORC.FEED', 'READ', cursor, 'PREFIX', this.#prefix], { db })
+      .run(['TORC.FEED', 'READ', cursor, 'PREFIX', this.#prefix, ...block], { db })
       .catch(ignoreResync);
     const [next, current, pairs] = (reply ?? []) as [Uint8Array?, number?, [Uint8Array, Uint8Array | null][]?];
     if (next === undefined || pairs === undefined || pairs.some(([, key]) => key === null)) return undefined;
     this.#cursor = Buffer.from(next).toString();
-    this.isBehind = current === 0;
-    if (pairs.length === 0 && !this.#isQuiet && (this.isBehind || this.#sent.isCurrent)) return '';
+    const isCurrent = current === 1;
+    if (pairs.length === 0 && !isCurrent && this.#leftMs > 0) return '';
     const changes = pairs.map(([event, bytes]) => {
       const key = Buffer.from(bytes as Uint8Array);
       return { event: Buffer.from(event).toString(), key: key.toString(), path: pathOfKey(key, db) };
     });
-    return this.#event('changes', { changes, current: !this.isBehind }, !this.isBehind);
+    return this.#event('changes', { changes, current: isCurrent }, isCurrent);
   }
 
   async #restart(): Promise<string> {
-    const reply = await this.#caller.run(['TORC.FEED', 'CURSOR'], { db: this.#db });
+    const reply = await this.#caller.run(['TORC.FEED', 'CURSOR', 'PREFIX', this.#prefix], { db: this.#db });
     this.#cursor = Buffer.from(reply as Uint8Array).toString();
     return this.#event('resync', {}, false);
   }
 
-  get #isQuiet(): boolean {
-    return performance.now() >= this.#sent.atMs + QUIET_MS;
+  /** The time until a quiet stream needs an event. */
+  get #leftMs(): number {
+    return this.#sent.atMs + QUIET_MS - performance.now();
   }
 
   /** JSON has no line ends, so a key cannot begin another field. */
