@@ -219,6 +219,7 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
     session.name = name;
     session.account = account;
     session.needsAclCheck = needsAclCheck;
+    session.isLivePage = this.session.isLivePage;
     const call = new Call(this.server, session, args);
     call.inherit(this);
     return call;

@@ -70,7 +70,7 @@ export class Session {
   isHttp = false;
   /** Whether the client connected to the Unix socket. It is then no cluster client, and gets no `MOVED` reply. */
   isUnixSocket = false;
-  /** Whether the live page sends the commands, which keeps them out of the slow log, the hot keys and the hit rate. */
+  /** Whether the live page sends the commands, which keeps them out of all statistics, and of eviction. */
   isLivePage = false;
   /** Whether the client connected to `--sentinel-port`, where the node acts only as a Sentinel. */
   isOnSentinelPort = false;

@@ -13,7 +13,11 @@ export interface SignInPolicy {
 /** One server-sent event of `GET /page/feed`. */
 export interface DashboardFeedEvent {
   readonly user: string;
+  /** The databases in which the user may read some keys. */
   readonly databases: readonly number[];
+  /** The page sends no query that the user may not run, because each denial is logged. */
+  readonly mayScan: boolean;
+  readonly mayExplain: boolean;
   /** Null if the user may not run TORC.STATUS. */
   readonly snapshot: DashboardSnapshot | null;
   /** The samples that are new or have changed, oldest first. They replace all samples from their first time on. */
@@ -175,6 +179,28 @@ export interface DatabaseSummary {
   readonly sizeBytes: number | null;
   /** The live data on the fullest node. Null without a budget, because it is then not counted. */
   readonly liveBytes: number | null;
+  /** Null without a change feed, and `unknown` if one of its leaders has not answered. */
+  readonly feed: FeedSummary | 'unknown' | null;
+  /** Null if no node has one. */
+  readonly keyIndex: KeyIndexSummary | null;
+}
+
+export interface FeedSummary {
+  /** Whether a start or a stop has not reached every partition. */
+  readonly isPartial: boolean;
+  readonly keepSeconds: number;
+  /** How far the slowest reader of the last minute was behind, or 0. */
+  readonly lagSeconds?: number;
+  readonly sizeBytes: number;
+}
+
+/** The key index of the node where it is least usable. */
+export interface KeyIndexSummary {
+  readonly state: 'complete' | 'building' | 'disk-full' | 'damaged';
+  /** From 0 to 1. */
+  readonly progress: number;
+  /** The number of reporting nodes that have no index. */
+  readonly nodesWithout: number;
 }
 
 /** Background work: a membership change, a catch-up, a repair, or the delivery of hints. */
@@ -230,6 +256,8 @@ export interface KeyReplicas {
   /** Null on a standalone node, and in an unsharded database. */
   readonly partition: number | null;
   readonly replicas: readonly Replica[];
+  /** Whether the key is known not to exist. Replicas may still hold a deleted or expired version. */
+  readonly isMissing: boolean;
 }
 
 export interface Replica {
@@ -247,7 +275,9 @@ export const KEY_TYPES = ['string', 'hash', 'list', 'set', 'zset', 'stream'] as 
 /** The body of `POST /page/keys`. */
 export interface KeyListQuery {
   readonly db: number;
+  /** A glob pattern, or with `isPrefix` the literal start of the keys. If it is empty, all keys match. */
   readonly pattern: string;
+  readonly isPrefix: boolean;
   readonly type: (typeof KEY_TYPES)[number] | null;
   /** Null for the first page. */
   readonly cursor: string | null;

@@ -21,5 +21,7 @@ test('the live page shows the members, and counts the partitions as torc status 
   await card.getByText(`${partitions}, replication factor 3, 1 zone, 1 data centre`).waitFor();
   const { text } = await ring.place.sh('torc status', ring.node(1).port);
   assert.ok(text.includes(partitions), text);
+  await ring.place.sh("torc set 'arr[0]' v", ring.node(1).port);
+  await (await visit.open('arr[0]')).locator('pre').waitFor();
   assert.deepEqual(visit.faults, []);
 });

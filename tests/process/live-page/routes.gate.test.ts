@@ -119,6 +119,61 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     }
   });
 
+  test('a prefix is literal text, even with quotes or wildcards', async () => {
+    const names = [String.raw`App\Models`, 'arr[0]', 'q?=*', '"quoted"', 'é['];
+    await client.command('MSET', ...[...names, 'quoted', 'qx=1'].flatMap((name) => [`${name}.`, 'v']));
+    for (const pattern of names) {
+      const pages = await allPages<KeyListPage>('keys', { pattern, isPrefix: true, type: null });
+      const shown = pattern === '"quoted"' ? String.raw`"\"quoted\"."` : `${pattern}.`;
+      assert.deepEqual(
+        pages.flatMap(({ keys }) => keys.map(({ key }) => key)),
+        [shown],
+      );
+    }
+  });
+
+  test('line ends and joiners are text in elements too, and where a value is cut', async () => {
+    const texts = [
+      '{\r\n"a":1}',
+      '👨‍👩‍👧 ❤️‍🔥 👩🏽‍💻',
+      '🏴\u{e0067}\u{e0062}\u{e0073}\u{e0063}\u{e0074}\u{e007f}',
+      'می\u200cخواهم',
+    ];
+    const cut = ['x'.repeat(505), `[${'x'.repeat(510)}`];
+    await client.command('RPUSH', 'texts', ...texts, `${cut[0]}👩‍💻`, `${cut[1]}\r\n`, 'ad\u200dmin', 'a\r\n');
+    const [page] = await allPages<KeyContentsPage>('value', { key: 'texts' });
+    assert.deepEqual(
+      page?.rows.map(([, text]) => text),
+      [
+        ...texts,
+        `${cut[0]}👩… (7 more bytes)`,
+        `${cut[1]}… (2 more bytes)`,
+        String.raw`"ad\xe2\x80\x8dmin"`,
+        String.raw`"a\r\n"`,
+      ],
+    );
+  });
+
+  test('a colon in a user name is sent as %3A, and a user is offered only its own databases', async () => {
+    await client.command('ACL', 'SETUSER', 'a:%b', 'on', '>p:w', '~a*', '+@all', '-select', '+select|2');
+    await client.command('ACL', 'SETUSER', 'c%3Ad', 'on', '>pw');
+    await client.command('ACL', 'LOG', 'RESET');
+    using encoded = await DashboardFeedClient.open(url, 'a%3A%25b:p:w');
+    using literal = await DashboardFeedClient.open(url, 'c%3Ad:pw');
+    const events = await Promise.all(
+      [encoded, literal].map((feed) => until('an event', 60_000, () => feed.updates[0])),
+    );
+    assert.deepEqual(
+      events.map(({ user, databases, mayScan }) => [user, databases, mayScan]),
+      [
+        ['a:%b', [0, 2], true],
+        ['c%3Ad', [], false],
+      ],
+    );
+    assert.equal((await post('replicas', { key: 'b', cursor: undefined }, 'a%3A%25b:p:w')).status, 403);
+    assert.deepEqual(await client.command('ACL', 'LOG'), []);
+  });
+
   test('history is recorded before the page is first opened', async () => {
     await until('the second sample is due', 60_000, () => Date.now() > readyMs + SAMPLE_INTERVAL_MS);
     using feed = await DashboardFeedClient.open(url);
@@ -149,7 +204,7 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
       marks.map(({ text }) => text),
       ['maxmemory changed to 1.0 GiB, allkeys-lru'],
     );
-    assert.ok(Number(nodes[0]?.freeDiskBytes) > 0 && Number(nodes[0]?.load?.clients) >= 2);
+    assert.ok(Number(nodes[0]?.freeDiskBytes) > 0 && Number(nodes[0]?.load?.clients) >= 1);
     assert.ok(Number(databases[1]?.liveBytes) >= 30_000);
     await until('hits and misses', 60_000, () =>
       feed.updates.flatMap(({ samples }) => samples).find((one) => one.hitsPerSecond > 0 && one.missesPerSecond > 0),
@@ -212,8 +267,10 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
     const shown = await feed.next('the last error', ({ errors }) => errors.some(({ code }) => code === 'NOSCRIPT'));
     const errors = shown.errors.map(({ code, count, command }) => `${count} ${code} ${command}`).sort();
     assert.deepEqual([errors, shown.unknownCommands, shown.hotKeys], [['1 ERR SELECT', '1 NOSCRIPT EVALSHA'], [], []]);
+    assert.equal(shown.nodes[0]?.load?.clients, 1);
     const info = ((await library.command('INFO', 'stats')) as Buffer).toString();
     assert.match(info, /^keyspace_misses:0\r$/m);
+    assert.match(info, /^total_commands_processed:7\r$/m);
     assert.match(info, /^total_error_replies:7\r$/m);
   });
 

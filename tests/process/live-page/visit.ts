@@ -1,5 +1,6 @@
 /** One visit to the live page in Chromium, which records everything that a good page must not do. */
 import assert from 'node:assert/strict';
+import { once } from 'node:events';
 import axe from 'axe-core';
 import type { Browser, Locator, Page } from 'playwright-core';
 
@@ -18,7 +19,7 @@ export class PageVisit implements AsyncDisposable {
   }
 
   static async begin(browser: Browser, url: string): Promise<PageVisit> {
-    const visit = new PageVisit(await browser.newPage({ locale: 'en-GB' }), url);
+    const visit = new PageVisit(await browser.newPage({ locale: 'en-GB', ignoreHTTPSErrors: true }), url);
     await visit.page.goto(url);
     return visit;
   }
@@ -30,6 +31,36 @@ export class PageVisit implements AsyncDisposable {
 
   card(title: string): Locator {
     return this.page.getByRole('region', { name: title, exact: true });
+  }
+
+  async signIn(user: string, password: string): Promise<void> {
+    await this.page.getByLabel('User').fill(user);
+    await this.page.getByLabel('Password').fill(password);
+    await this.page.keyboard.press('Enter');
+  }
+
+  search(text: string): Promise<void> {
+    return this.page.getByLabel('Prefix or pattern').fill(text);
+  }
+
+  /** A button of the key browser, such as a key in its list. */
+  button(name: string): Locator {
+    return this.card('Keys').getByRole('button', { name, exact: true });
+  }
+
+  /** Searches for a key, and chooses it. Returns the part of the page that shows its value. */
+  async open(key: string): Promise<Locator> {
+    await this.search(key);
+    await this.button(key).click();
+    return this.page.locator('.value');
+  }
+
+  /** Holds back the page's queries with this name, until the result is called. */
+  async hold(query: string): Promise<() => void> {
+    const gate = new AbortController();
+    const released = once(gate.signal, 'abort');
+    await this.page.route(`**/page/${query}`, (route) => released.then(() => route.continue()));
+    return () => gate.abort();
   }
 
   /** Runs axe-core on a wide screen in one colour scheme, and on a phone in the other. */

@@ -43,7 +43,9 @@ export interface NamePageOptions extends PrefixListing {
 
 export async function readNamePage(call: Call, options: NamePageOptions): Promise<NamePage | RejectedOutcome> {
   const { db, node, ringHost } = call;
-  const { prefix, range, count, type, isWanted, indexWaitMs } = options;
+  const { prefix, range, count, type, isWanted } = options;
+  // The live page is read-only, so it must not start an index on a member that has none.
+  const indexWaitMs = call.session.isLivePage ? undefined : options.indexWaitMs;
   const positions = positionsOfPrefix(prefix);
   if (ringHost !== undefined) {
     const level = scanConsistencyLevelOf(call);
@@ -59,12 +61,12 @@ export async function readNamePage(call: Call, options: NamePageOptions): Promis
  * Whether KEYS and SCAN should try name order for a prefix. They start no index. A standalone node already scans a hash
  * tag in that order.
  */
-export function prefersNameOrder({ db, node, ringHost }: Call, prefix: Uint8Array): boolean {
+export function prefersNameOrder({ db, node, ringHost, session }: Call, prefix: Uint8Array): boolean {
   if (prefix.length === 0 || prefix.length > node.limits.keyBytes) return false;
   const { from, to } = positionsOfPrefix(prefix);
   if (from === to) return ringHost !== undefined;
   if (node.engine.parts.keyIndex.has(db)) return true;
-  node.unindexedScans.note(db);
+  if (!session.isLivePage) node.unindexedScans.note(db);
   return false;
 }
 

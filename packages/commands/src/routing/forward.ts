@@ -25,6 +25,7 @@ import {
   hasPubSubMessages,
   replyBytesOfLeaderResult,
   leaderExecutionTimeUsOf,
+  markAsLivePageCommand,
 } from './wire-format.ts';
 import { consistencyLevelOf, readConsistencyLevelFor } from './levels.ts';
 import { routeOfCommand } from './multi-slot-route.ts';
@@ -54,6 +55,7 @@ class ForwardedCall extends RoutedRequest implements CallArgsAndSession {
   constructor(call: Call, command: Command, rangeId: number, deadlineMs: number, sink: ReplySink, level?: Level) {
     const body = encodeForwardedCommand(call.args, call.db, call.reply.protocol);
     const { session } = call;
+    if (session.isLivePage) markAsLivePageCommand(body);
     super(
       {
         rangeId,

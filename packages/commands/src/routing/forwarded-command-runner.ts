@@ -202,6 +202,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     try {
       const reader = new ForwardedCommandReader(body);
       call.reply.protocol = reader.protocol;
+      call.session.isLivePage = reader.isLivePage;
       call.origin.scriptContext = reader.context;
       if (reader.context !== undefined) call.origin.scriptRequest = call.node.keyChanges.relay?.runningRequest;
       call.origin.isWoken = reader.kind === REQUEST_KIND_BLOCKING_RETRY;

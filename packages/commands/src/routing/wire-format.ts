@@ -35,10 +35,13 @@ import {
 
 const VERSION = 1;
 
+/** The version of a command of the live page. It has the layout of `VERSION`, and release 0.6 reads it as that. */
+const LIVE_PAGE_VERSION = 2;
+
 /** The version of a command or transaction that runs scripts. */
 const SCRIPT_VERSION = 3;
 
-/** Release 0.5 also sends 2 and 4 with the layout of `VERSION`, and 5 and 6 with that of `SCRIPT_VERSION`. */
+/** Release 0.5 also sends 4 with the layout of `VERSION`, and 5 and 6 with that of `SCRIPT_VERSION`. */
 const MAX_VERSION = 6;
 
 const NO_CONTEXT: ForwardedScriptContext = {
@@ -90,6 +93,11 @@ export function encodeForwardedCommand(
   body[1] = kindByte(REQUEST_KIND_COMMAND, protocol);
   writeArgs(body, writeVarint(body, HEAD_BYTES, db), args, picks);
   return body;
+}
+
+/** Marks the result of `encodeForwardedCommand`, so that the leader keeps the command out of its statistics. */
+export function markAsLivePageCommand(body: Uint8Array): void {
+  body[0] = LIVE_PAGE_VERSION;
 }
 
 /**
@@ -212,6 +220,7 @@ function writeArgs(into: Uint8Array, start: number, args: CommandArgs, picks: re
 export class ForwardedCommandReader extends ByteReader {
   readonly kind: number;
   readonly protocol: 2 | 3;
+  readonly isLivePage: boolean;
   readonly context: ForwardedScriptContext | undefined;
 
   constructor(bytes: Uint8Array) {
@@ -221,6 +230,7 @@ export class ForwardedCommandReader extends ByteReader {
     const head = this.u8();
     this.protocol = head >= RESP3 ? 3 : 2;
     this.kind = head & ~RESP3;
+    this.isLivePage = version === LIVE_PAGE_VERSION;
     const hasScripts = version === SCRIPT_VERSION || version >= 5;
     this.context = hasScripts ? decodeForwardedScriptContext(this, bytes) : undefined;
   }

@@ -12,6 +12,7 @@ import type {
 import {
   horizontalBar,
   card,
+  clippedText,
   deniedNote,
   htmlElement,
   emptyStateNote,
@@ -66,7 +67,7 @@ function hotKeyList(keys: readonly HotKey[], locate: (name: DatabaseAndKey) => v
       { key: `${db}:${key}` },
       htmlElement(
         'button',
-        { type: 'button', class: 'link grow', onClick: () => locate({ db, key }) },
+        { type: 'button', class: 'link grow', title: key, onClick: () => locate({ db, key }) },
         bidiIsolatedText(key),
       ),
       db !== 0 && htmlElement('span', 'muted', `database ${db}`),
@@ -82,7 +83,7 @@ function slowList(commands: readonly SlowCommand[], isRing: boolean): View {
     htmlElement(
       'li',
       '',
-      htmlElement('span', { class: 'grow clipped', title: command }, bidiIsolatedText(command)),
+      clippedText('grow', command),
       htmlElement('span', 'muted', isRing && `${node} · `, timeOfDayText(timeMs)),
       htmlElement('span', 'figure', latencyText(tookMs)),
     ),
@@ -126,8 +127,7 @@ function findingList(findings: readonly ReasonNotToShardDatabase[], nowMs: numbe
       htmlElement('span', 'grow', `Database ${databases.join(', ')}: ${EFFECTS[effect]}`),
       effect !== 'unknown' &&
         htmlElement('span', 'muted', `${durationText(Math.max(0, Math.round((nowMs - timeMs) / 1000)))} ago`),
-      example !== '' &&
-        htmlElement('span', { class: 'example clipped muted', title: example }, bidiIsolatedText(example)),
+      example !== '' && clippedText('example muted', example),
     ),
   );
   return list(rows, 'No recorded command would fail, be slower or lose atomicity.');

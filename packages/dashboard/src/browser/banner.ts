@@ -48,14 +48,14 @@ function withCommands(text: string): View[] {
   return parts.map((part, at) => (at % 2 === 0 ? part : htmlElement('code', '', part)));
 }
 
-function headlineOf({ update, outage }: DashboardFeedState): ClusterStatusHeadline {
+function headlineOf({ update, outage, isSuspended }: DashboardFeedState): ClusterStatusHeadline {
   const snapshot = update?.snapshot;
+  const age = snapshot ? `The figures below are from ${timeOfDayText(snapshot.timeMs)}. ` : '';
   if (outage?.refusal !== undefined) {
-    return { tone: 'warning', sentence: 'The node refuses this page.', advice: outage.refusal.message, more: [] };
+    return { tone: 'warning', sentence: 'The node refuses this page.', advice: age + outage.refusal.message, more: [] };
   }
   if (outage !== undefined) {
     const name = snapshot?.partitions ? `${snapshot.self}, which serves this page,` : 'The node';
-    const age = snapshot ? `The figures below are from ${timeOfDayText(snapshot.timeMs)}. ` : '';
     const others =
       (snapshot?.nodes.length ?? 0) > 1 ? ' The other nodes may be well: open the page of one of them.' : '';
     return {
@@ -65,7 +65,9 @@ function headlineOf({ update, outage }: DashboardFeedState): ClusterStatusHeadli
       more: [],
     };
   }
-  if (update === undefined) return { tone: 'busy', sentence: 'Connecting…', advice: '', more: [] };
+  if (update === undefined || isSuspended === true) {
+    return { tone: 'busy', sentence: document.hidden ? 'Paused' : 'Connecting…', advice: age, more: [] };
+  }
   const advice = 'To see the state of the nodes, the user needs the right to run TORC.STATUS.';
   return snapshot?.headline ?? { tone: 'busy', sentence: 'This user can only browse keys.', advice, more: [] };
 }

@@ -37,12 +37,22 @@ export function bidiIsolatedText(text: string): View {
   return htmlElement('bdi', 'user-text', text);
 }
 
+/** Shows users' text on one line. A click or the keyboard's focus reveals the rest. */
+export function clippedText(className: string, text: string): View {
+  return htmlElement('span', { class: `clipped ${className}`, title: text, tabIndex: 0 }, bidiIsolatedText(text));
+}
+
 export function emptyStateNote(text: string): View {
   return htmlElement('p', 'empty', text);
 }
 
 export function deniedNote(command: string): View {
   return emptyStateNote(`This user may not run ${command}.`);
+}
+
+/** The note for a user who may not run the command, or may use it in no database. */
+export function keysDeniedNote(command: string, mayRun: boolean): View {
+  return mayRun ? emptyStateNote('This user may not read any keys.') : deniedNote(command);
 }
 
 export function errorNote(text: string): View {
@@ -93,6 +103,15 @@ export function select<T>(label: string, options: readonly T[], chosen: T, choos
       { onChange: ({ currentTarget }) => choose(options[currentTarget.selectedIndex] as T) },
       ...options.map((option) => htmlElement('option', { selected: option === chosen }, String(option ?? 'any'))),
     ),
+  );
+}
+
+export function checkbox(label: string, checked: boolean, set: (checked: boolean) => void): View {
+  return htmlElement(
+    'label',
+    'choice',
+    htmlElement('input', { type: 'checkbox', checked, onChange: ({ currentTarget }) => set(currentTarget.checked) }),
+    label,
   );
 }
 

@@ -31,7 +31,9 @@ export function timeOfDayText(timeMs: number): string {
   return new Date(timeMs).toLocaleTimeString('en-GB');
 }
 
-export function expiryText(ttlMs: number | null): string {
+/** `ageMs` is the time since the TTL was read. */
+export function expiryText(ttlMs: number | null, ageMs: number): string {
   if (ttlMs === null) return UNKNOWN_VALUE_TEXT;
-  return ttlMs < 0 ? 'never' : `in ${durationText(Math.ceil(ttlMs / 1000))}`;
+  if (ttlMs < 0) return 'never';
+  return ageMs > ttlMs ? 'expired' : `in ${durationText(Math.ceil((ttlMs - ageMs) / 1000))}`;
 }

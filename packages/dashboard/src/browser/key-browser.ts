@@ -1,13 +1,13 @@
-/** Lists the keys that match a pattern, and shows the value of the chosen one. */
+/** Lists the keys that match a prefix or a pattern, and shows the value of the chosen one. */
 import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import { KEY_TYPES, type KeyMetadata, type DatabaseAndKey, type KeyListPage, type KeyListQuery } from '../model.ts';
 import {
   card,
+  checkbox,
   type Column,
   htmlElement,
   emptyStateNote,
-  errorNote,
   scrollableRegion,
   select,
   table,
@@ -17,70 +17,86 @@ import {
 } from './elements.ts';
 import { expiryText, optionalSizeText, UNKNOWN_VALUE_TEXT } from './formatting.ts';
 import type { NodeClient } from './node-client.ts';
-import { usePaging, useQuery } from './use-query.ts';
+import { queryStatus, usePaging, useQuery } from './use-query.ts';
 import { ValueView } from './value-view.ts';
 
 export interface KeyBrowserProps {
   readonly client: NodeClient;
+  /** Not empty. */
   readonly databases: readonly number[];
-  /** Shows a key's replicas. Undefined if the user cannot see the ring. */
+  /** A change reads the list and the value again. */
+  readonly round: number;
+  /** Shows a key's replicas. Undefined if the user cannot see them. */
   readonly onLocate: ((name: DatabaseAndKey) => void) | undefined;
 }
 
-export function KeyBrowser({ client, databases, onLocate }: KeyBrowserProps): View {
-  const [filter, setFilter] = useState<Omit<KeyListQuery, 'cursor'>>({ db: 0, pattern: '', type: null });
-  const [round, setRound] = useState(0);
-  const [chosen, setChosen] = useState<DatabaseAndKey>();
+type Filter = Omit<KeyListQuery, 'cursor'>;
+
+export function KeyBrowser({ client, databases, round, onLocate }: KeyBrowserProps): View {
+  const [wanted, setFilter] = useState<Filter>({ db: 0, pattern: '', isPrefix: true, type: null });
+  const db = databases.includes(wanted.db) ? wanted.db : (databases[0] ?? 0);
+  const filter = { ...wanted, db };
+  const [refreshes, setRefreshes] = useState(0);
+  const [choice, setChoice] = useState<DatabaseAndKey & { readonly clicks: number }>();
+  const chosen = choice?.db === db ? choice : undefined;
   const paging = usePaging(JSON.stringify(filter));
-  const { db, pattern, type } = filter;
-  const { reply, error } = useQuery(
-    client,
-    'keys',
-    { db, pattern: globOf(pattern), type, cursor: paging.cursor },
-    round,
-  );
+  const result = useQuery(client, 'keys', { ...filter, cursor: paging.cursor }, round + refreshes);
+  const { reply } = result;
   const onSubmit = (event: Event): void => {
     event.preventDefault();
-    setRound(round + 1);
+    setRefreshes(refreshes + 1);
   };
-  const form = htmlElement(
-    'form',
-    { class: 'fields', onSubmit },
-    textField('Prefix or pattern', {
-      type: 'search',
-      placeholder: '*',
-      onInput: ({ currentTarget }) => setFilter({ ...filter, pattern: currentTarget.value }),
-    }),
-    select('Type', [null, ...KEY_TYPES], type, (next) => setFilter({ ...filter, type: next })),
-    select('Database', databases, db, (next) => setFilter({ ...filter, db: next })),
-    htmlElement('button', { type: 'submit' }, 'Refresh'),
-  );
-  const list = reply && keyList(reply, chosen?.db === db ? chosen.key : undefined, (key) => setChosen({ db, key }));
+  const form = htmlElement('form', { class: 'fields', onSubmit }, ...filterFields(filter, databases, setFilter));
+  const choose = (key: string): void => setChoice({ db, key, clicks: (choice?.clicks ?? 0) + 1 });
+  const list =
+    reply?.keys.length === 0
+      ? emptyStateNote(noMatchText(filter, paging.cursor === null, reply.cursor === null))
+      : reply && keyList(reply, result.ageMs, chosen?.key, choose);
   const value = chosen
-    ? h(ValueView, { key: JSON.stringify(chosen), client, name: chosen, round, onLocate })
+    ? h(ValueView, {
+        key: chosen.key,
+        client,
+        name: { db, key: chosen.key },
+        round: round + refreshes + chosen.clicks,
+        onLocate,
+      })
     : htmlElement('div', 'value unchosen', emptyStateNote('Choose a key to see its value.'));
+  const content = htmlElement('div', paging.isUsed ? 'paged' : '', list, queryStatus(result));
   return card(
     'keys',
     'Keys',
     'Read-only',
     form,
-    htmlElement(
-      'div',
-      'browser',
-      htmlElement('div', '', error !== undefined && errorNote(error), list, paging.buttons(reply?.cursor ?? null)),
-      value,
-    ),
+    htmlElement('div', 'browser', htmlElement('div', '', content, paging.buttons(reply?.cursor ?? null)), value),
   );
 }
 
-/** Text without a wildcard is a prefix. Text in quotes may contain escapes, and is used as it is. */
-function globOf(pattern: string): string {
-  return /[*?[]|^".*"$/.test(pattern) ? pattern : `${pattern}*`;
+function filterFields(filter: Filter, databases: readonly number[], setFilter: (filter: Filter) => void): View[] {
+  return [
+    textField('Prefix or pattern', {
+      type: 'search',
+      placeholder: filter.isPrefix ? 'user:' : 'user:*:name',
+      onInput: ({ currentTarget }) => setFilter({ ...filter, pattern: currentTarget.value }),
+    }),
+    checkbox('Wildcards', !filter.isPrefix, (isOn) => setFilter({ ...filter, isPrefix: !isOn })),
+    select('Type', [null, ...KEY_TYPES], filter.type, (type) => setFilter({ ...filter, type })),
+    select('Database', databases, filter.db, (db) => setFilter({ ...filter, db })),
+    htmlElement('button', { type: 'submit' }, 'Refresh'),
+  ];
 }
 
-function keyList({ keys, cursor }: KeyListPage, chosen: string | undefined, choose: (key: string) => void): View {
-  if (keys.length === 0)
-    return emptyStateNote(cursor === null ? 'No keys were found.' : 'No match so far. Next searches on.');
+function noMatchText({ pattern, isPrefix }: Filter, isFirstPage: boolean, isLastPage: boolean): string {
+  const hint = isPrefix && /[*?[]/.test(pattern) ? ' To use *, ? or [ ] as a pattern, choose “Wildcards”.' : '';
+  if (!isLastPage) return `No match in this part of the database. Next searches on.${hint}`;
+  return (isFirstPage ? 'No keys were found.' : 'There are no more keys.') + hint;
+}
+
+function keyList(
+  { keys }: KeyListPage,
+  ageMs: number,
+  chosen: string | undefined,
+  choose: (key: string) => void,
+): View {
   const columns: Column<KeyMetadata>[] = [
     {
       title: 'Key',
@@ -88,12 +104,12 @@ function keyList({ keys, cursor }: KeyListPage, chosen: string | undefined, choo
       cell: ({ key }) =>
         htmlElement(
           'button',
-          { type: 'button', class: 'link', 'aria-current': key === chosen, onClick: () => choose(key) },
+          { type: 'button', class: 'link', title: key, 'aria-current': key === chosen, onClick: () => choose(key) },
           bidiIsolatedText(key),
         ),
     },
     { title: 'Type', cell: ({ type }) => type ?? UNKNOWN_VALUE_TEXT },
-    { title: 'Expires', class: 'number', cell: ({ ttlMs }) => expiryText(ttlMs) },
+    { title: 'Expires', class: 'number', cell: ({ ttlMs }) => expiryText(ttlMs, ageMs) },
     { title: 'Size', class: 'number', cell: ({ sizeBytes }) => optionalSizeText(sizeBytes) },
   ];
   return scrollableRegion('List of keys', table(columns, keys));

@@ -10,6 +10,9 @@ import type {
   KeyContentsQuery,
 } from '../model.ts';
 
+/** Longer than a command's own deadline, so that the node can report which member it has waited for. */
+const TIMEOUT_MS = 15_000;
+
 /** The node answered with an error. */
 export class HttpError extends Error {
   readonly status: number;
@@ -35,20 +38,25 @@ export class NodeClient {
   constructor(credentials?: { readonly user: string; readonly password: string }) {
     this.isSignedIn = credentials !== undefined;
     if (credentials === undefined) return;
-    const bytes = new TextEncoder().encode(`${credentials.user}:${credentials.password}`);
+    const { user, password } = credentials;
+    // The first colon of the header ends the name.
+    const name = user.includes(':') ? user.replaceAll(/[:%]/g, encodeURIComponent) : user;
+    const bytes = new TextEncoder().encode(`${name}:${password}`);
     this.#headers['authorization'] = `Basic ${btoa(String.fromCharCode(...bytes))}`;
   }
 
   /** Rejects if the credentials are wrong. */
   async access(): Promise<SignInPolicy> {
-    return (await (await this.#fetch('access', {})).json()) as SignInPolicy;
+    return (await (await this.#fetch('access', { signal: AbortSignal.timeout(TIMEOUT_MS) })).json()) as SignInPolicy;
   }
 
   async query<Name extends keyof RequestAndReplyByQueryName>(
     name: Name,
     request: RequestAndReplyByQueryName[Name][0],
+    cancel: AbortSignal,
   ): Promise<RequestAndReplyByQueryName[Name][1]> {
-    const response = await this.#fetch(name, { method: 'POST', body: JSON.stringify(request) });
+    const signal = AbortSignal.any([cancel, AbortSignal.timeout(TIMEOUT_MS)]);
+    const response = await this.#fetch(name, { method: 'POST', body: JSON.stringify(request), signal });
     return (await response.json()) as RequestAndReplyByQueryName[Name][1];
   }
 
@@ -67,9 +75,9 @@ export class NodeClient {
   async #fetch(path: string, init: RequestInit): Promise<Response> {
     const response = await fetch(`page/${path}`, { ...init, headers: this.#headers, cache: 'no-store' });
     if (response.ok) return response;
-    // A proxy's error page is not JSON. Its parse error counts as a failed connection.
-    const { error } = (await response.json()) as { readonly error: string };
-    throw new HttpError(response.status, error);
+    // A proxy's own error response counts as a failed connection, whether or not it is JSON.
+    const { error } = (await response.json()) as { readonly error?: unknown };
+    throw typeof error === 'string' ? new HttpError(response.status, error) : new Error(response.statusText);
   }
 }
 

@@ -2,10 +2,12 @@
 import { partitionsText, sizeText } from '@torc/base/quantity-text';
 import type { DatabaseAndKey, KeyReplicas, NodeState, NodeSummary, Replica, DashboardSnapshot } from '../model.ts';
 import {
+  bidiIsolatedText,
   card,
   type Column,
   htmlElement,
   errorNote,
+  keysDeniedNote,
   scrollableRegion,
   select,
   table,
@@ -15,9 +17,12 @@ import {
 import { latencyText, optionalSizeText, percentText, rateText, UNKNOWN_VALUE_TEXT } from './formatting.ts';
 import type { NodeClient } from './node-client.ts';
 import { nodeColourClass, ringPicture } from './ring-picture.ts';
-import { useQuery } from './use-query.ts';
+import { type QueryResult, queryStatus, useQuery } from './use-query.ts';
 
 const LOOKUP_EVERY_MS = 2000;
+
+/** An answer of this age has missed its renewal, and is shown in grey. */
+const STALE_LOOKUP_MS = 2 * LOOKUP_EVERY_MS;
 
 const LOOKUP_HELP = 'Type a key, and the nodes that store it light up with the version that each holds.';
 
@@ -37,14 +42,17 @@ export interface RingCardProps {
   readonly client: NodeClient;
   readonly snapshot: DashboardSnapshot;
   readonly databases: readonly number[];
+  readonly mayExplain: boolean;
   readonly lookup: DatabaseAndKey;
   readonly onLookup: (name: DatabaseAndKey) => void;
 }
 
-export function RingCard({ client, snapshot, databases, lookup, onLookup }: RingCardProps): View {
+export function RingCard({ client, snapshot, databases, mayExplain, lookup: wanted, onLookup }: RingCardProps): View {
   const { nodes, partitions, timeMs } = snapshot;
   const round = Math.floor(timeMs / LOOKUP_EVERY_MS);
-  const { reply: found, error } = useQuery(client, 'replicas', lookup.key === '' ? null : lookup, round);
+  const lookup = databases.includes(wanted.db) ? wanted : { ...wanted, db: databases[0] ?? 0 };
+  const mayLookUp = mayExplain && databases.length > 0;
+  const result = useQuery(client, 'replicas', mayLookUp && lookup.key !== '' ? lookup : null, round);
   const form = htmlElement(
     'div',
     'fields',
@@ -67,18 +75,14 @@ export function RingCard({ client, snapshot, databases, lookup, onLookup }: Ring
       htmlElement(
         'figure',
         '',
-        ringPicture(snapshot, found),
+        ringPicture(snapshot, result.reply),
         partitions > 0 && htmlElement('figcaption', 'muted', legend),
       ),
       htmlElement(
         'div',
         'ring-side',
         scrollableRegion('Nodes', table(nodeColumns(snapshot), nodes)),
-        form,
-        error !== undefined && errorNote(error),
-        found
-          ? replicaList(found, snapshot)
-          : error === undefined && htmlElement('p', 'lookup-help muted', LOOKUP_HELP),
+        mayLookUp ? [form, lookupResult(lookup, result, snapshot)] : keysDeniedNote('TORC.EXPLAIN', mayExplain),
       ),
     ),
   );
@@ -117,7 +121,26 @@ function nodeName(name: string, index: number): View {
   return htmlElement('span', `node-name ${nodeColourClass(index)}`, name);
 }
 
-function replicaList({ slot, partition, replicas }: KeyReplicas, { nodes, self }: DashboardSnapshot): View {
+function lookupResult(
+  { db, key }: DatabaseAndKey,
+  result: QueryResult<KeyReplicas>,
+  snapshot: DashboardSnapshot,
+): View {
+  if (key === '') return htmlElement('p', 'lookup-help muted', LOOKUP_HELP);
+  const { reply, ageMs } = result;
+  const isStale = ageMs > STALE_LOOKUP_MS;
+  const place = `${reply?.isMissing ? ' does not exist' : ''} in database ${db}.`;
+  return htmlElement(
+    'div',
+    isStale ? 'replicas stale' : 'replicas',
+    reply && [htmlElement('h3', '', bidiIsolatedText(key), place), replicaList(reply, snapshot)],
+    // The routine renewal of a recent answer is not worth a note that blinks.
+    (isStale || (reply === undefined && result.error === undefined)) && queryStatus(result),
+    !isStale && result.error !== undefined && errorNote(result.error),
+  );
+}
+
+function replicaList({ slot, partition, replicas, isMissing }: KeyReplicas, { nodes, self }: DashboardSnapshot): View {
   const items = replicas.map((replica) => {
     const name = replica.node ?? self;
     return htmlElement(
@@ -127,22 +150,21 @@ function replicaList({ slot, partition, replicas }: KeyReplicas, { nodes, self }
         name,
         nodes.findIndex((node) => node.name === name),
       ),
-      replica.node !== null && roleOf(replica),
+      replica.node !== null && roleOf(replica, isMissing),
       htmlElement('code', '', replica.held),
     );
   });
   const place = partition === null ? `Slot ${slot}` : `Slot ${slot}, in partition ${partition}`;
-  return htmlElement(
-    'div',
-    'replicas',
+  return [
     htmlElement('ul', { 'aria-label': 'Replicas' }, ...items),
     htmlElement('p', 'muted', `${place}. A version is shown as its writer, its stamp and its size.`),
-  );
+  ];
 }
 
-function roleOf({ isLeader, match }: Replica): View {
-  if (isLeader) return htmlElement('span', 'state ok', 'leader');
+function roleOf({ isLeader, match }: Replica, isMissing: boolean): View {
+  if (isLeader) return htmlElement('span', isMissing ? 'state' : 'state ok', 'leader');
   if (match === 'unknown') return htmlElement('span', 'state', 'not compared');
+  if (match === 'same' && isMissing) return htmlElement('span', 'state', 'no value');
   return match === 'same'
     ? htmlElement('span', 'state ok', 'same version')
     : htmlElement('span', 'state warning', 'other version');

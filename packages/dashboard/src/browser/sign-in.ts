@@ -12,17 +12,24 @@ export interface SignInProps {
 export function SignIn({ onSignedIn, onCancel }: SignInProps): View {
   const [error, setError] = useState<string>();
   const [user, password] = [useRef<HTMLInputElement>(null), useRef<HTMLInputElement>(null)];
+  /** Only the latest attempt counts, and none once the form is closed. */
+  const attempt = useRef<NodeClient>(null);
   useEffect(() => {
     document.title = 'Sign in · Torc';
     user.current?.focus();
+    return () => {
+      attempt.current = null;
+    };
   }, []);
   const onSubmit = (event: Event): void => {
     event.preventDefault();
     setError(undefined);
     const client = new NodeClient({ user: user.current?.value || 'default', password: password.current?.value ?? '' });
+    attempt.current = client;
     client.access().then(
-      () => onSignedIn(client),
+      () => attempt.current === client && onSignedIn(client),
       (failure: unknown) => {
+        if (attempt.current !== client) return;
         const isWrong = failure instanceof HttpError && failure.status === 401;
         setError(isWrong ? 'The password is wrong, or the user is unknown or disabled.' : failureText(failure));
       },

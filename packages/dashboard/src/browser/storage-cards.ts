@@ -1,6 +1,6 @@
-/** The cards that show disk usage, eviction budgets and databases. */
-import { sizeText } from '@torc/base/quantity-text';
-import type { BudgetUse, DashboardSnapshot, DatabaseSummary, NodeSummary } from '../model.ts';
+/** The cards that show disk usage, eviction budgets and databases, with their change feeds and key indexes. */
+import { durationText, sizeText } from '@torc/base/quantity-text';
+import type { BudgetUse, DashboardSnapshot, DatabaseSummary, KeyIndexSummary, NodeSummary } from '../model.ts';
 import {
   card,
   type Column,
@@ -17,6 +17,9 @@ import { optionalSizeText, UNKNOWN_VALUE_TEXT } from './formatting.ts';
  * The usage from which a bar is shown as a warning. Budgets with eviction are exempt, because they are normally full.
  */
 const NEARLY_FULL = 0.9;
+
+/** A reader that is behind by this share of the retention is shown as a warning, because it may soon miss changes. */
+const LAG_WARNING_SHARE = 0.5;
 
 export function storageCards({ nodes, budgets, databases, partitions }: DashboardSnapshot): View {
   const isRing = partitions > 0;
@@ -37,9 +40,49 @@ export function storageCards({ nodes, budgets, databases, partitions }: Dashboar
       databases
         ? scrollableRegion('List of databases', table(columnsOf(databases, isRing), databases))
         : deniedNote('TORC.DB LIST'),
-      databases && htmlElement('p', 'footnote muted', 'Empty databases are omitted. Sizes are estimates.'),
+      databases && htmlElement('p', 'footnote muted', 'Unused databases are omitted. Sizes are estimates.'),
     ),
+    databases && feedsAndIndexesCard(databases),
   );
+}
+
+function feedsAndIndexesCard(databases: readonly DatabaseSummary[]): View {
+  const rows = databases.filter(({ feed, keyIndex }) => feed || keyIndex);
+  const columns: Column<DatabaseSummary>[] = [
+    { title: 'Database', cell: ({ db }) => db },
+    { title: 'Change feed', cell: ({ feed }) => feedState(feed) },
+    { title: 'Slowest reader', cell: ({ feed }) => readerLag(feed) },
+    { title: 'Key index', cell: ({ keyIndex }) => (keyIndex ? keyIndexState(keyIndex) : 'none') },
+  ];
+  const list = scrollableRegion('List of feeds and key indexes', table(columns, rows));
+  return rows.length > 0 && card('feeds', 'Feeds and key indexes', '', list);
+}
+
+function feedState(feed: DatabaseSummary['feed']): View {
+  if (feed === null) return 'none';
+  if (feed === 'unknown') return htmlElement('span', 'state', 'a leader has not answered');
+  const { isPartial, keepSeconds, sizeBytes } = feed;
+  return [
+    htmlElement('span', isPartial ? 'state warning' : 'state ok', isPartial ? 'partial' : 'on'),
+    htmlElement('small', 'muted', `keeps ${durationText(keepSeconds)}, ${sizeText(sizeBytes)}`),
+  ];
+}
+
+function readerLag(feed: DatabaseSummary['feed']): View {
+  if (feed === null || feed === 'unknown') return UNKNOWN_VALUE_TEXT;
+  const { lagSeconds = 0, keepSeconds } = feed;
+  if (lagSeconds === 0) return 'none is behind';
+  const tone = lagSeconds >= LAG_WARNING_SHARE * keepSeconds ? 'warning' : 'busy';
+  return htmlElement('span', `state ${tone}`, `${durationText(lagSeconds)} behind`);
+}
+
+function keyIndexState({ state, progress, nodesWithout }: KeyIndexSummary): View {
+  const tone = state === 'complete' ? 'ok' : state === 'building' ? 'busy' : 'warning';
+  const text = state === 'building' ? `building, ${Math.floor(100 * progress)} %` : state.replace('-', ' ');
+  return [
+    htmlElement('span', `state ${tone}`, text),
+    nodesWithout > 0 && htmlElement('small', 'muted', `missing on ${nodesWithout} of the nodes`),
+  ];
 }
 
 function diskRow(nodes: readonly NodeSummary[], isRing: boolean): View {

@@ -11,16 +11,21 @@ const SILENCE_MS = 8000;
 export interface DashboardFeedState {
   readonly update?: DashboardFeedEvent;
   readonly samples: readonly ChartSample[];
+  /** Whether the feed was given up in a hidden tab, and has sent nothing since. */
+  readonly isSuspended?: boolean;
+  /** The number of times that the feed has come back after an outage or a suspension. */
+  readonly resumptions: number;
   /** Present while there is no feed. `refusal` is the node's reason, if it answered. */
   readonly outage?: { readonly forMs: number; readonly refusal: HttpError | undefined };
 }
 
 export function useLiveDashboardFeed(client: NodeClient): DashboardFeedState {
-  const [state, setState] = useState<DashboardFeedState>({ samples: [] });
+  const [state, setState] = useState<DashboardFeedState>({ samples: [], resumptions: 0 });
   const isVisible = useVisibility();
   useEffect(() => {
     const stop = new AbortController();
     if (isVisible) void keepFollowing(client, stop.signal, setState);
+    else setState(({ outage: _, ...rest }) => ({ ...rest, isSuspended: true }));
     return () => stop.abort();
   }, [client, isVisible]);
   return state;
@@ -35,7 +40,11 @@ async function keepFollowing(
   while (!stop.aborted) {
     const refusal = await followOnce(client, stop, (update) => {
       heardMs = performance.now();
-      change(({ samples }) => ({ update, samples: merged(samples, update.samples) }));
+      change(({ samples, resumptions, outage, isSuspended }) => ({
+        update,
+        samples: merged(samples, update.samples),
+        resumptions: resumptions + (outage !== undefined || isSuspended === true ? 1 : 0),
+      }));
     });
     if (stop.aborted) return;
     change((state) => ({ ...state, outage: { forMs: performance.now() - heardMs, refusal } }));

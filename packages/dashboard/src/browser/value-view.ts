@@ -1,19 +1,11 @@
 /** Shows one key's value: a string as text, and a collection as a table with pages. JSON is indented. */
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { DatabaseAndKey, KeyContentsPage } from '../model.ts';
-import {
-  htmlElement,
-  emptyStateNote,
-  errorNote,
-  scrollableRegion,
-  table,
-  bidiIsolatedText,
-  type View,
-} from './elements.ts';
+import { htmlElement, emptyStateNote, scrollableRegion, table, bidiIsolatedText, type View } from './elements.ts';
 import { expiryText, optionalSizeText } from './formatting.ts';
 import { indentedJson } from './json-text.ts';
 import type { NodeClient } from './node-client.ts';
-import { usePaging, useQuery } from './use-query.ts';
+import { queryStatus, usePaging, useQuery } from './use-query.ts';
 
 type Rows = KeyContentsPage['rows'];
 
@@ -26,15 +18,24 @@ export interface ValueViewProps {
 }
 
 export function ValueView({ client, name, round, onLocate }: ValueViewProps): View {
-  const paging = usePaging(name.key);
-  const { reply, error } = useQuery(client, 'value', { ...name, cursor: paging.cursor }, round);
+  // The pages start again if the key is replaced by one of another type.
+  const [pagedType, setPagedType] = useState('');
+  const paging = usePaging(pagedType);
+  const [expiries, setExpiries] = useState(0);
+  const result = useQuery(client, 'value', { ...name, cursor: paging.cursor }, round + expiries);
+  const { reply, ageMs } = result;
+  if (reply?.type && reply.type !== pagedType) setPagedType(reply.type);
+  // Only the node knows whether the key has gone, or has got a later expiry.
+  const ttlMs = reply?.ttlMs ?? -1;
+  const hasExpired = ttlMs >= 0 && ageMs > ttlMs;
+  useEffect(() => (hasExpired ? setExpiries(expiries + 1) : undefined), [hasExpired]);
   const [isRaw, setRaw] = useState(false);
   const indented = useMemo(() => indentedRows(reply?.rows ?? []), [reply]);
   const box = useRef<HTMLDivElement>(null);
   // On a phone the value is below the list, and may be off the screen.
   useEffect(() => {
     box.current?.scrollIntoView({ block: 'nearest' });
-  }, [reply === undefined]);
+  }, [pagedType]);
   return htmlElement(
     'div',
     { class: 'value', ref: box },
@@ -50,25 +51,25 @@ export function ValueView({ client, name, round, onLocate }: ValueViewProps): Vi
         ),
       onLocate && htmlElement('button', { type: 'button', onClick: () => onLocate(name) }, 'Show replicas'),
     ),
-    error !== undefined && errorNote(error),
-    reply &&
-      (reply.type === 'none'
-        ? emptyStateNote('The key no longer exists.')
-        : [
-            facts(reply),
-            scrollableRegion('Value', content(reply.columns, isRaw ? reply.rows : (indented ?? reply.rows))),
-          ]),
+    htmlElement(
+      'div',
+      paging.isUsed ? 'paged' : '',
+      reply && facts(name.db, reply, ageMs),
+      reply && content(reply, isRaw ? reply.rows : (indented ?? reply.rows)),
+      queryStatus(result),
+    ),
     paging.buttons(reply?.cursor ?? null),
   );
 }
 
-function facts({ type, length, ttlMs, sizeBytes }: KeyContentsPage): View {
-  const entries = [
+function facts(db: number, { type, length, ttlMs, sizeBytes }: KeyContentsPage, ageMs: number): View {
+  const ofValue = [
     ['Type', type],
     [type === 'string' ? 'Bytes' : 'Elements', length.toLocaleString('en')],
     ['Stored size', optionalSizeText(sizeBytes)],
-    ['Expires', expiryText(ttlMs)],
+    ['Expires', expiryText(ttlMs, ageMs)],
   ];
+  const entries = [['Database', db], ...(type === 'none' ? [] : ofValue)];
   return htmlElement(
     'dl',
     '',
@@ -84,10 +85,10 @@ function indentedRows(rows: Rows): Rows | undefined {
   return indented.join() === rows.join() ? undefined : indented;
 }
 
-function content(columns: readonly string[], rows: Rows): View {
-  if (columns.length === 0) return htmlElement('pre', '', bidiIsolatedText(rows[0]?.[0] ?? ''));
-  return table(
-    columns.map((title, at) => ({ title, cell: (row: readonly string[]) => bidiIsolatedText(row[at] ?? '') })),
-    rows,
-  );
+function content({ type, columns, length, cursor }: KeyContentsPage, rows: Rows): View {
+  if (type === 'none') return emptyStateNote('The key no longer exists.');
+  if (type === 'string') return scrollableRegion('Value', htmlElement('pre', '', bidiIsolatedText(rows[0]?.[0] ?? '')));
+  if (rows.length === 0 && cursor === null && length > 0) return emptyStateNote('There are no more elements.');
+  const cells = columns.map((title, at) => ({ title, cell: (row: Rows[number]) => bidiIsolatedText(row[at] ?? '') }));
+  return scrollableRegion('Value', table(cells, rows));
 }

@@ -42,6 +42,8 @@ export interface ServerInfo extends AdminCommandServices {
   refusedConnections: number;
   protocolErrors: number;
   totalCommands: number;
+  /** The number of connections whose latest request came from the live page. */
+  livePageConnections(): number;
   /**
    * The number of commands rejected for exceeding `--latency-budget`, by whether this node or the ring was overloaded.
    */

@@ -41,6 +41,7 @@ export interface MemberHealthReport {
   readonly hits: number;
   readonly misses: number;
   readonly evictedKeys: number;
+  /** Without the connections of the live page. */
   readonly clients: number;
   readonly errorCodes: readonly ErrorCount[];
   readonly details?: MemberHealthReportDetails;
@@ -74,6 +75,8 @@ export interface MemberHealthReportDetails {
   /** The member's part of the reply to TORC.BUDGETS. */
   readonly budgets: BudgetReport;
   readonly unknownCommands: readonly UnknownCommand[];
+  /** The databases in which the member leads a part of a change feed. Absent before release 0.7. */
+  readonly feedDatabases?: readonly number[];
 }
 
 export class MemberHealthReporter {
@@ -104,7 +107,7 @@ export class MemberHealthReporter {
       hits: info.stats.keyspaceHits,
       misses: info.stats.keyspaceMisses,
       evictedKeys: eviction.evictedKeys,
-      clients: info.connections(),
+      clients: info.connections() - info.livePageConnections(),
       errorCodes,
       ...(isDetailed && { details: this.#details(nowMs, eviction) }),
     };
@@ -122,6 +125,7 @@ export class MemberHealthReporter {
       eviction,
       budgets: node.evictor.budgetReport(),
       unknownCommands: stats.unknownCommands.entries,
+      feedDatabases: [...node.feeds.ledLogs().keys()],
       queuedRepairs: ringHost?.ring.queuedRepairs ?? 0,
       hotKeys: stats.sampler.meter.keys(nowMs).slice(0, HOT_KEYS),
       slowCommands: stats.slowLog.entries.slice(0, SLOW_COMMANDS).map(({ wallMs, tookUs, args }) => ({

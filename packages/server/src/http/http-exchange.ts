@@ -22,6 +22,12 @@ export class HttpExchange {
     this.path = mark < 0 ? url : url.slice(0, mark);
     this.query = mark < 0 ? '' : url.slice(mark + 1);
     this.#connection = connection;
+    connection.session.isLivePage = false;
+  }
+
+  /** Keeps the request's commands out of the statistics, and its connection out of the page's count of clients. */
+  markAsLivePage(): void {
+    this.#connection.session.isLivePage = true;
   }
 
   /**

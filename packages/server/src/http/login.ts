@@ -39,7 +39,7 @@ export class HttpSessionAuthenticator {
     }
     const header = Buffer.from(authorization, 'latin1');
     if (this.#isAccepted(header)) return undefined;
-    const { name, password } = credentialsOf(authorization);
+    const { name, password } = credentialsOf(authorization, access.users);
     if (!access.logIn(session, name, password)) {
       access.begin(session);
       this.#checkProtectedMode(name);
@@ -56,7 +56,7 @@ export class HttpSessionAuthenticator {
       const { isOn, isNopass } = users.default.user;
       return isOn && isNopass && !this.#access.isProtectedFrom(this.#session, DEFAULT_USER);
     }
-    const { name, password } = credentialsOf(authorization);
+    const { name, password } = credentialsOf(authorization, users);
     return users.authenticate(name, password) !== undefined && !this.#access.isProtectedFrom(this.#session, name);
   }
 
@@ -71,11 +71,20 @@ export class HttpSessionAuthenticator {
   }
 }
 
-/** The name has one character per byte, as the names of all users do. */
-function credentialsOf(authorization: string): { readonly name: string; readonly password: Uint8Array } {
+/**
+ * The name has one character per byte, as the names of all users do. The first colon ends it, so a name that contains
+ * one is sent with `%3A` for `:` and `%25` for `%`. A user whose name is the undecoded text takes precedence.
+ */
+function credentialsOf(
+  authorization: string,
+  users: ClientAuthenticator['users'],
+): { readonly name: string; readonly password: Uint8Array } {
   const [, scheme, token = ''] = AUTHORIZATION.exec(authorization) ?? [];
   if (scheme === undefined) throw new HttpError('NOAUTH', 'the Authorization header must begin with Basic or Bearer');
   const bytes = Buffer.from(token, scheme.toLowerCase() === 'basic' ? 'base64' : 'latin1');
   const colon = bytes.indexOf(':');
-  return { name: colon > 0 ? bytes.toString('latin1', 0, colon) : DEFAULT_USER, password: bytes.subarray(colon + 1) };
+  const sent = colon > 0 ? bytes.toString('latin1', 0, colon) : DEFAULT_USER;
+  const isEncoded = /%3A/i.test(sent) && users.find(sent) === undefined;
+  const name = isEncoded ? sent.replaceAll(/%3A|%25/gi, decodeURIComponent) : sent;
+  return { name, password: bytes.subarray(colon + 1) };
 }

@@ -17,8 +17,6 @@ export interface DbAndConsistencyOptions {
 
 export class RequestCommandRunner {
   readonly user: string;
-  /** Set for requests of the live page, whose commands are kept out of the slow log, the hot keys and the hit rate. */
-  isLivePage = false;
   readonly #connection: HttpConnection;
   readonly #outgoing: ServerResponse;
   /** The latest call, which the next one waits for. */
@@ -40,13 +38,13 @@ export class RequestCommandRunner {
     return this.#connection.login.stillAccepts(this.#outgoing.req.headers.authorization);
   }
 
-  /** Whether the user's current rights allow the command in database 0. Nothing is run or logged. */
-  mayRun(args: CommandArguments): boolean {
+  /** Whether the user's current rights allow the command in the database. Nothing is run or logged. */
+  mayRun(args: CommandArguments, db = 0): boolean {
     const { info, session } = this.#connection;
     const command = lookUpCommand(info.table, args);
     if (command === undefined || session.account === undefined || !this.#isCurrent()) return false;
     const words = argsFromValues(args.map((arg) => Buffer.from(arg)));
-    return session.account.rights.denial(new CommandPermissions(command, words, 0)) === undefined;
+    return session.account.rights.denial(new CommandPermissions(command, words, db)) === undefined;
   }
 
   /** Resolves with the command's RESP2 reply. An error reply rejects as an `HttpError`. */
@@ -82,7 +80,6 @@ export class RequestCommandRunner {
     if (!this.#isCurrent()) return Promise.reject(new HttpError('UNAVAILABLE', 'the response has already ended'));
     const { link, session } = this.#connection;
     session.db = 0;
-    session.isLivePage = this.isLivePage;
     session.transaction = undefined;
     session.useDefaultLevels();
     return setup.length === 0 ? link.send(commands) : this.#sendAfter(setup, commands);

@@ -83,6 +83,7 @@ export function createServerInfo(
     shutdown: () => options.shutdown(),
     refusedBatches: 0,
     connections: () => connections.size,
+    livePageConnections: () => [...connections.values()].filter(({ session }) => session.isLivePage).length,
     waitingCommands: () => countWaitingCommands(node, connections.values()),
     ...initialServerCounters(),
     inputMemory: inputMemoryOf(server.node.workMemory),

@@ -64,7 +64,6 @@ export class CommandHeatSampler {
     this.#left -= this.gap;
     const weight = this.#left > 0 ? 0 : this.#nextGap(nowMs);
     this.gap = tracking === undefined ? this.#left : 1;
-    if (call.session.isLivePage) return () => {};
     const isHeat = weight > 0 && keys.length > 0;
     if (isHeat) this.meter.add(keys, weight, weight * stride, nowMs);
     const receivedMs = call.session.lastInputMs;

@@ -2,6 +2,7 @@
  * Command statistics: calls, failures, latency histograms, errors by code, the slow log and the latency monitor. This
  * class also counts down to the next command that is sampled for hot key detection. Execution time includes all
  * slices of a long command, but not its waits for locks, for memory, for a commit, or for a key to become ready.
+ * The commands of the live page are not counted, because the page displays these figures.
  */
 import { DurationHistogram } from '@torc/base/duration-histogram';
 import type { Clock } from '@torc/base/ports/clock';
@@ -134,6 +135,7 @@ export class CommandStats implements CommandStatsObserver {
 
   /** `workedMs` is the time for which the command has worked before its last attempt. */
   ran(command: Command, call: Call, workedMs: number): void {
+    if (call.session.isLivePage) return void this.mark();
     const { replyBegin: begin } = call;
     const { bytes: reply, end } = call.reply;
     if (command !== this.#lastCommand) {
@@ -180,6 +182,7 @@ export class CommandStats implements CommandStatsObserver {
    * chosen as a sample for hot key detection, returns a function that must be called when its reply is ready.
    */
   countRouted(command: Command, call: Call): FinishCommandSampleCallback | undefined {
+    if (call.session.isLivePage) return undefined;
     this.#untilSample -= 1;
     return this.#untilSample > 0 ? undefined : this.#sample(command, call);
   }
@@ -201,7 +204,7 @@ export class CommandStats implements CommandStatsObserver {
   /** Records a slow command in the slow log and the latency monitor. */
   #recordIfSlow(command: Command, tookUs: number, caller: CallArgsAndSession, isForwarded = false): void {
     const { thresholdUs } = this.slowLog;
-    if (tookUs >= thresholdUs && thresholdUs >= 0 && !skipsSlowLog(command, caller, isForwarded)) {
+    if (tookUs >= thresholdUs && thresholdUs >= 0 && !skipsSlowLog(command, isForwarded)) {
       const { args, session } = caller;
       this.slowLog.add({
         args: withoutSecrets(command, args),
@@ -225,6 +228,7 @@ export class CommandStats implements CommandStatsObserver {
     end: number,
     caller: CallArgsAndSession,
   ): void {
+    if (caller.session.isLivePage) return;
     this.#count(command, tookUs, reply, begin, end);
     this.#recordIfSlow(command, tookUs, caller, true);
   }
@@ -263,6 +267,7 @@ export class CommandStats implements CommandStatsObserver {
 
   /** Records a command that was rejected before it ran. */
   rejected(command: Command | undefined, call: Call): void {
+    if (call.session.isLivePage) return;
     if (command === undefined && isUnknownProbe(call)) {
       this.errorReplies += 1;
       return this.#countCode(command, 'ERR', true);
@@ -314,9 +319,9 @@ export class CommandStats implements CommandStatsObserver {
 
 /**
  * Whether the command is excluded from the slow log. A command is excluded if its arguments may contain a secret, or if
- * it only runs other commands, or if the live page has sent it. A forwarded EXEC is logged, because its commands are
- * logged only at their leader, which does not know the client.
+ * it only runs other commands. A forwarded EXEC is logged, because its commands are logged only at their leader, which
+ * does not know the client.
  */
-function skipsSlowLog({ flags, runsQueue }: Command, { session }: CallArgsAndSession, isForwarded: boolean): boolean {
-  return session.isLivePage || (flags.includes('skip_slowlog') && !(isForwarded && runsQueue === true));
+function skipsSlowLog({ flags, runsQueue }: Command, isForwarded: boolean): boolean {
+  return flags.includes('skip_slowlog') && !(isForwarded && runsQueue === true);
 }

@@ -32,7 +32,12 @@ export function streamStatusFeed(
     if (rights === undefined) return end();
     // A slow reader misses events instead of making the node queue them. Each event contains the whole state.
     if (outgoing.writableNeedDrain) return;
-    const databases = info.node.buckets.map(({ db }) => db);
+    const databases = info.node.buckets
+      .map(({ db }) => db)
+      .filter(
+        (db) => rights.readablePatterns(db).length > 0 && (db === 0 || caller.mayRun(['SELECT', String(db)], db)),
+      );
+    const [mayScan, mayExplain] = [rights.allows('scan') || rights.allows('torc.scan'), rights.allows('torc.explain')];
     const snapshot = rights.allows('torc.status')
       ? {
           ...overview,
@@ -43,7 +48,8 @@ export function streamStatusFeed(
       : null;
     const samples = snapshot === null ? [] : feed.history.since(sentUntilMs);
     sentUntilMs = samples.at(-1)?.timeMs ?? 0;
-    outgoing.write(`data: ${JSON.stringify({ user, databases, snapshot, samples } satisfies DashboardFeedEvent)}\n\n`);
+    const event: DashboardFeedEvent = { user, databases, mayScan, mayExplain, snapshot, samples };
+    outgoing.write(`data: ${JSON.stringify(event)}\n\n`);
   };
   const end = (): void => {
     feed.remove(viewer);

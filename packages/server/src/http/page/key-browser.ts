@@ -17,6 +17,9 @@ const ENTRY_FIELDS = 32;
 /** A search for rare keys doubles its COUNT in each round, and returns its cursor after this many. */
 const SCAN_ROUNDS = 8;
 
+/** PTTL's reply for a key that does not exist. */
+const MISSING_TTL = -2;
+
 type Run = (...args: (string | Uint8Array)[]) => Promise<Reply>;
 type Keys = Pick<KeyListPage, 'cursor'> & { readonly keys: readonly Uint8Array[] };
 type Rows = Pick<KeyContentsPage, 'rows' | 'cursor'>;
@@ -43,7 +46,7 @@ export async function scanPageOfKeys(
   query: KeyListQuery,
   hasIndex: boolean,
 ): Promise<KeyListPage> {
-  const glob = new Glob(parseOptionallyQuotedBytes(query.pattern));
+  const glob = new Glob(patternOf(query));
   const prefix = glob.literalPrefix();
   const isOrdered = hasIndex || keyLengthThroughHashTag(prefix, 0, prefix.length) > 0;
   const mayList = rights.allows('torc.range') && rights.readsPrefix(query.db, prefix);
@@ -56,7 +59,13 @@ export async function scanPageOfKeys(
   const ordered = listsInOrder ? await keysInOrder(caller, query, glob).catch(refused) : undefined;
   const { keys, cursor } = ordered ?? (await scannedKeys(caller, rights, query));
   const facts = await factsOf(caller, rights, query.db, keys);
-  return { keys: facts.filter((one) => one.type !== 'none'), cursor };
+  return { keys: facts.filter((one) => one.type !== 'none' && one.ttlMs !== MISSING_TTL), cursor };
+}
+
+function patternOf({ pattern, isPrefix }: KeyListQuery): Uint8Array {
+  const bytes = Buffer.from(parseOptionallyQuotedBytes(pattern));
+  if (!isPrefix && pattern !== '') return bytes;
+  return Buffer.from(`${bytes.toString('latin1').replaceAll(/[*?[\]\\]/g, '\\$&')}*`, 'latin1');
 }
 
 async function keysInOrder(
@@ -80,11 +89,12 @@ async function keysInOrder(
 async function scannedKeys(
   caller: RequestCommandRunner,
   rights: CompiledAclRights,
-  { db, pattern, type, cursor }: KeyListQuery,
+  query: KeyListQuery,
 ): Promise<Keys> {
+  const { db, type, cursor } = query;
   // Unlike SCAN, TORC.SCAN covers the whole ring with any `--key-scope`.
   const command = rights.allows('torc.scan') ? 'TORC.SCAN' : 'SCAN';
-  const filter = ['MATCH', parseOptionallyQuotedBytes(pattern), ...(type === null ? [] : ['TYPE', type])];
+  const filter = ['MATCH', patternOf(query), ...(type === null ? [] : ['TYPE', type])];
   const keys: Uint8Array[] = [];
   let next = cursor ?? '0';
   for (let round = 0; round < SCAN_ROUNDS && keys.length < PAGE_KEYS; round += 1) {
@@ -107,9 +117,14 @@ export async function readPageOfKeyValue(
   const type = (await run('TYPE', key)) as string;
   const [facts] = (await factsOf(caller, rights, db, [key])) as [KeyMetadata];
   const reader = READERS[type];
-  if (reader === undefined) return { ...facts, type, length: 0, columns: [], rows: [], cursor: null };
+  if (reader === undefined || facts.ttlMs === MISSING_TTL) {
+    return { ...facts, type: 'none', length: 0, columns: [], rows: [], cursor: null };
+  }
   const length = Number(await run(reader.lengthCommand, key));
-  return { ...facts, type, length, columns: reader.columns, ...(await reader.read(run, key, cursor, length)) };
+  // A cursor names its type, because the key may have been replaced since the previous page.
+  const position = cursor?.startsWith(`${type} `) === true ? cursor.slice(type.length + 1) : null;
+  const { rows, cursor: next } = await reader.read(run, key, position, length);
+  return { ...facts, type, length, columns: reader.columns, rows, cursor: next && `${type} ${next}` };
 }
 
 async function factsOf(
@@ -176,14 +191,21 @@ async function readStream(run: Run, key: Uint8Array, cursor: string | null): Pro
 }
 
 function rowsOf(parts: readonly Uint8Array[], width: number): string[][] {
-  const cells = parts.map((part) => shortened(part.subarray(0, ELEMENT_BYTES), part.length, formatBytesQuotedIfNeeded));
+  const cells = parts.map((part) => shortened(part.subarray(0, ELEMENT_BYTES), part.length, elementText));
   return Array.from({ length: cells.length / width }, (_, at) => cells.slice(at * width, (at + 1) * width));
+}
+
+/** A line end in an element is shown as an escape, except in JSON, where it has no meaning. */
+function elementText(bytes: Uint8Array): string {
+  const mayBeJson = /^\s*[{[]/.test(decodeUtf8(bytes) ?? '');
+  return mayBeJson ? printableValue(bytes) : formatBytesQuotedIfNeeded(bytes);
 }
 
 /** Formats the first bytes of a value of `length` bytes. Text is not cut in the middle of a character. */
 function shortened(head: Uint8Array, length: number, format: (bytes: Uint8Array) => string): string {
   if (head.length >= length) return format(head);
-  const ends = [0, 1, 2, 3].map((cut) => head.subarray(0, head.length - cut));
-  const shown = ends.find((bytes) => decodeUtf8(bytes) !== undefined) ?? head;
+  const text = [0, 1, 2, 3].map((cut) => decodeUtf8(head.subarray(0, head.length - cut))).find(Boolean);
+  // Half a CRLF or half a joined emoji would count as a control character.
+  const shown = text === undefined ? head : Buffer.from(text.replace(/[\r\p{Cf}]{1,8}$/u, ''));
   return `${format(shown)}… (${(length - shown.length).toLocaleString('en')} more bytes)`;
 }

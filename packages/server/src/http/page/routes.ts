@@ -6,7 +6,6 @@ import { RESPONSE_ALREADY_SENT } from '@hono/node-server/utils/response';
 import type { CompiledAclRights } from '@torc/commands/acl/rights';
 import { type SignInPolicy, KEY_TYPES } from '@torc/dashboard/model';
 import { z } from 'zod';
-import { parseOptionallyQuotedBytes } from '../../bytes-text.ts';
 import type { RequestCommandRunner } from '../request-command-runner.ts';
 import type { HttpApp, HttpContext } from '../context.ts';
 import { HttpError } from '../http-error.ts';
@@ -15,13 +14,13 @@ import { jsonResponse } from '../responses.ts';
 import { currentUserRightsOf, streamStatusFeed } from './event-stream.ts';
 import { StatusFeed } from './status-feed.ts';
 import { scanPageOfKeys, readPageOfKeyValue } from './key-browser.ts';
-import { parseKeyReplicas } from './key-replicas.ts';
+import { readKeyReplicas } from './key-replicas.ts';
 import { PAGE_FILES, PageFiles } from './page-files.ts';
 
 const db = z.int().min(0);
 const cursor = z
   .string()
-  .regex(/^\d{1,20}(-\d{1,20})?$/)
+  .regex(/^[a-z]+ \d{1,20}(-\d{1,20})?$/)
   .nullable();
 const NO_PARAMETERS = z.strictObject({});
 const KEY_NAME = z.strictObject({ db, key: z.string() });
@@ -29,6 +28,7 @@ const VALUE_QUERY = z.strictObject({ db, key: z.string(), cursor });
 const KEY_QUERY = z.strictObject({
   db,
   pattern: z.string(),
+  isPrefix: z.boolean().default(false),
   type: z.enum(KEY_TYPES).nullable(),
   cursor: z.string().nullable(),
 });
@@ -36,10 +36,16 @@ const KEY_QUERY = z.strictObject({
 export function addStatusPageRoutes(app: HttpApp, { info, closing }: HttpContext): void {
   const files = new PageFiles();
   const feed = new StatusFeed(info, closing);
-  for (const file of PAGE_FILES) app.get(file.path, ({ env }) => files.response(file, env.incoming.headers));
+  for (const file of PAGE_FILES) {
+    app.get(file.path, ({ env }) => {
+      env.markAsLivePage();
+      return files.response(file, env.incoming.headers);
+    });
+  }
 
   // Without credentials this succeeds even if the node needs a password, so that the page can ask for one.
   app.get('/page/access', async ({ env }) => {
+    env.markAsLivePage();
     if (env.incoming.headers.authorization !== undefined) await env.authenticate();
     const { users } = info.access;
     const { isOn, isNopass } = users.default.user;
@@ -48,6 +54,7 @@ export function addStatusPageRoutes(app: HttpApp, { info, closing }: HttpContext
   });
 
   app.get('/page/feed', async ({ env }) => {
+    env.markAsLivePage();
     streamStatusFeed(feed, info, await env.authenticate(), env.outgoing);
     return RESPONSE_ALREADY_SENT;
   });
@@ -58,8 +65,8 @@ export function addStatusPageRoutes(app: HttpApp, { info, closing }: HttpContext
     answer: (caller: RequestCommandRunner, rights: CompiledAclRights, body: T) => Promise<unknown>,
   ): void => {
     app.post(path, async ({ env }) => {
+      env.markAsLivePage();
       const caller = await env.authenticate();
-      caller.isLivePage = true;
       parseQuery(NO_PARAMETERS, env.query);
       const body = parsed(schema, await env.jsonBody());
       const rights = currentUserRightsOf(info, caller);
@@ -72,10 +79,7 @@ export function addStatusPageRoutes(app: HttpApp, { info, closing }: HttpContext
     return scanPageOfKeys(caller, rights, body, index?.state === 'complete');
   });
   query('/page/value', VALUE_QUERY, readPageOfKeyValue);
-  query('/page/replicas', KEY_NAME, async (caller, _, { db, key }) => {
-    const lines = (await caller.run(['TORC.EXPLAIN', parseOptionallyQuotedBytes(key)], { db })) as Uint8Array[];
-    return parseKeyReplicas(lines.map((line) => Buffer.from(line).toString()));
-  });
+  query('/page/replicas', KEY_NAME, (caller, _, name) => readKeyReplicas(caller, name));
 }
 
 function parsed<T>(schema: z.ZodType<T>, body: Buffer): T {

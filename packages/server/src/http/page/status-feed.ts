@@ -15,7 +15,7 @@ import { LoadHistory, SAMPLE_INTERVAL_MS } from './load-history.ts';
 import { NodeLoadMeter } from './load-meter.ts';
 import { ClusterOverviewBuilder } from './overview.ts';
 import { collectMemberHealthReports } from './collect-reports.ts';
-import { budgetUses, databaseSummaries } from './storage.ts';
+import { budgetUses, databaseSummaries, readFeeds } from './storage.ts';
 
 const WATCHED_POLL_MS = 1000;
 
@@ -83,12 +83,14 @@ export class StatusFeed {
       isWatched ? (ringHost?.ring.databases.listWithoutChanges() ?? standaloneDatabases(node)) : [],
     ]);
     if (found === undefined || this.#closing.aborted) return;
+    const details = new Map([...found.reports].flatMap(([name, one]) => (one.details ? [[name, one.details]] : [])));
+    const feeds = await readFeeds(this.#info, details);
+    if (this.#closing.aborted) return;
     const loads = this.#meter.measure(found.reports);
     const nowMs = node.wallMs();
     this.history.add(nowMs, [...loads.values()]);
     this.#errors.add(nowMs, found.reports, found.missing);
     this.#marks.observe(nowMs, { ...found, settings: settingSentences(node) });
-    const details = new Map([...found.reports].flatMap(([name, one]) => (one.details ? [[name, one.details]] : [])));
     const own = details.get(found.self)?.status;
     if (own === undefined) {
       this.#frame = undefined;
@@ -100,7 +102,7 @@ export class StatusFeed {
     const [errors, budgets] = [this.#errors.summaries, budgetUses(found.self, details)];
     const marks = this.#marks.list(nowMs, ringHost?.ring.growth.list() ?? []);
     const overview = { ...ring, headline: withRecentErrors(ring.headline, errors, nowMs), budgets, errors, marks };
-    const frame = { overview, details, databases: databaseSummaries(databases, budgets, details) };
+    const frame = { overview, details, databases: databaseSummaries(databases, budgets, details, feeds) };
     this.#frame = frame;
     for (const viewer of this.#viewers) viewer(frame);
     this.#pollIn(

@@ -111,6 +111,8 @@ export class LoadShedder {
     const admission = this.#admission;
     if (input.unreadBytes === 0 || !admission.isLate(input.unreadBytes - 1, nowMs)) return 0;
     if (call.session.replies !== 'on' || call.session.account === undefined) return 0;
+    // The page sends few commands, and rejecting them would add to the errors that it displays.
+    if (call.session.isLivePage) return 0;
     const beganMs = call.server.clock.monotonicMs();
     call.replyBegin = call.reply.end;
     let count = 0;

@@ -24,7 +24,7 @@ export class ReplySequencer implements DeferredFlushConnection {
   commandReplied(isRead: boolean): void {
     const { call, host, output, ring } = this.#parts;
     const { reply, session } = call;
-    host.info.totalCommands += 1;
+    if (!session.isLivePage) host.info.totalCommands += 1;
     if (session.replies !== 'on') session.suppressReply(call.replyBegin);
     if (call.wroteHint) ring.lineHinted(call.replyBegin);
     else if (ring.any) ring.line(call.replyBegin, call.waitBatch, isRead);

@@ -246,7 +246,7 @@ export class CrossNodeCommandPipeline {
     }
     this.#replies.begin(slot);
     this.any = true;
-    server.totalCommands += 1;
+    if (!session.isLivePage) server.totalCommands += 1;
     this.#host.underWay(1);
     if (!mustRunOnPartitionLeaders(call, command)) return this.#runOnRing(slot, host);
     slot.isPipelined = this.isPipelined;
