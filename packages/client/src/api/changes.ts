@@ -9,8 +9,11 @@ import type { ScriptValue } from './script-value.ts';
 import { closedError, type StoreCalls } from './store-calls.ts';
 import { bytesIn, listIn, textIn } from './views/replies.ts';
 
-/** How long one read waits for a change. Published in `docs/reference/limits.md`. */
-const WAIT_MS = 10_000;
+/**
+ * How long one read waits, after a reply with and without changes. A short wait finds a hanging node sooner, and a long
+ * one costs less. Published in `docs/reference/limits.md`.
+ */
+const WAIT_MS = { active: 5000, idle: 25_000 };
 
 /** A node of 0.6 refuses the options of CURSOR, and LABEL and BLOCK, with these. */
 const UNKNOWN_OPTION = /^ERR (syntax error|wrong number of arguments)/;
@@ -20,7 +23,7 @@ type Words = RawCommand['words'];
 /** The options of `changes`. The timeout applies to each request, apart from its wait. A failed request is repeated. */
 export interface ChangesOptions extends Pick<CallOptions, 'timeoutMs'> {
   /** The cursor of an earlier page. Without one, or with one of another prefix, the present keys are listed first. */
-  readonly cursor?: string | undefined;
+  readonly cursor?: string | null | undefined;
   /** Ends the loop without an error. */
   readonly signal?: AbortSignal;
   /** Is called for each failure that the loop waits through or lists again after. If it throws, the loop fails. */
@@ -96,6 +99,7 @@ class FeedRequests {
   readonly #prefix: Words;
   /** A listing of one type lacks the other keys, so its cursor must not serve a reader of all types. */
   readonly #label: Words;
+  #waitMs = WAIT_MS.idle;
 
   constructor(calls: StoreCalls, options: CallOptions, prefix: Uint8Array, type: string | undefined) {
     this.#calls = calls;
@@ -112,6 +116,7 @@ class FeedRequests {
     const reply = await this.#send(['TORC.FEED', 'READ', after, ...this.#prefix], this.#label, mayWait);
     const [cursor, isCurrent, pairs] = listIn(reply);
     const changes = listIn(pairs).map((pair) => ({ event: textIn(listIn(pair)[0]), key: bytesIn(listIn(pair)[1]) }));
+    this.#waitMs = changes.length > 0 ? WAIT_MS.active : WAIT_MS.idle;
     // An event that a later release adds may concern any key, as `all` does.
     return changes.every(isKeyChange) ? { cursor: textIn(cursor), isCurrent: isCurrent === 1, changes } : undefined;
   }
@@ -137,7 +142,7 @@ class FeedRequests {
   async #wait(read: Words): Promise<ScriptValue> {
     const calls = this.#calls;
     const { signal, timeoutMs = calls.timeoutMs } = this.#options;
-    const words = [...read, 'BLOCK', String(WAIT_MS)];
+    const words = [...read, 'BLOCK', String(this.#waitMs)];
     const command: RawCommand = { words, key: undefined, access: 'read', mayBlock: true, runsScript: false };
     const ending = new AbortController();
     const end = (): void => ending.abort();
@@ -145,7 +150,7 @@ class FeedRequests {
     signal?.addEventListener('abort', end);
     calls.closeListeners.add(end);
     try {
-      const options = { signal: ending.signal, timeoutMs: Math.min(MAX_TIMEOUT_MS, WAIT_MS + timeoutMs) };
+      const options = { signal: ending.signal, timeoutMs: Math.min(MAX_TIMEOUT_MS, this.#waitMs + timeoutMs) };
       return await calls.run(options, false, (call) => calls.driver.command(command, call));
     } finally {
       signal?.removeEventListener('abort', end);

@@ -96,7 +96,7 @@ it('a reader leaves a node that hangs during its wait', async () => {
   hangs = true;
   platform.delaysMs.set(A, 1e6);
   assert.equal((await next(pages)).changes[0]?.key.toString(), B);
-  assert.ok(platform.nowMs < 12_000, `${platform.nowMs} ms`);
+  assert.ok(platform.nowMs < 7000, `${platform.nowMs} ms`);
 });
 
 it('waiting readers keep their connections between changes, and a raw command with BLOCK gets one too', async () => {
