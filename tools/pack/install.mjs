@@ -2,7 +2,7 @@
  * Runs npm if `node_modules` lacks a package of package-lock.json. It is plain JavaScript, because `with-install.mjs`
  * imports it on the system's Node.
  */
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { delimiter, dirname, join, sep } from 'node:path';
@@ -15,6 +15,9 @@ const RECORD = join(root, 'node_modules', '.package-lock.json');
 /** Lists the processes of an install, and remains after an interruption. `npm ci` empties `node_modules`. */
 const LOCK = join(root, 'build', 'install.pid');
 const WAIT_LIMIT_MS = 600_000;
+const POLL_MS = 200;
+/** The lock is empty for a moment after its creation. After this many polls, it is taken to be abandoned. */
+const MAX_EMPTY_POLLS = 5;
 
 /**
  * These flags override NODE_ENV and the user's settings. Engines are not checked and warnings are hidden, because
@@ -64,25 +67,35 @@ function isInstalled() {
 /** The README has `npm start` and `npm test` in two terminals, and both may want to install. */
 async function acquireLock() {
   mkdirSync(dirname(LOCK), { recursive: true });
-  let hasReported = false;
-  for (const deadlineMs = Date.now() + WAIT_LIMIT_MS; Date.now() < deadlineMs; await sleep(200)) {
+  let [hasReported, emptyPolls] = [false, 0];
+  for (const deadlineMs = Date.now() + WAIT_LIMIT_MS; Date.now() < deadlineMs; await sleep(POLL_MS)) {
     if (succeeds(['EEXIST'], () => writeFileSync(LOCK, `${process.pid}`, { flag: 'wx' }))) return;
     const holders = readIfPresent(LOCK);
-    if (holders === '') continue;
-    if (holders.split(' ').map(Number).some(isOtherProcess)) {
-      if (!hasReported) process.stderr.write('torc: waiting for another install in this checkout\n');
+    const pids = holders.split(/\s+/).filter((word) => /^[1-9]\d{0,8}$/.test(word));
+    emptyPolls = pids.length === 0 ? emptyPolls + 1 : 0;
+    const running = pids.map(Number).find(isInstaller);
+    if (running !== undefined) {
+      if (!hasReported) process.stderr.write(`torc: waiting for another install (process ${running}, in ${LOCK})\n`);
       hasReported = true;
-    } else if (readIfPresent(LOCK) === holders) {
-      // The install was interrupted, and may have left half a package. Without the record, `npm ci` starts afresh.
-      for (const path of [RECORD, LOCK]) rmSync(path, { force: true });
+    } else if ((pids.length > 0 || emptyPolls >= MAX_EMPTY_POLLS) && readIfPresent(LOCK) === holders) {
+      // An interrupted install may have left half a package. Without the record, `npm ci` starts afresh.
+      if (pids.length > 0) rmSync(RECORD, { force: true });
+      rmSync(LOCK, { force: true });
+      emptyPolls = 0;
     }
   }
   throw new InstallError(`another install has not finished. If none is running, delete ${LOCK}`);
 }
 
-/** The PID of an interrupted install may now belong to another user, or to this process. */
-function isOtherProcess(pid) {
-  return pid !== process.pid && succeeds(['ESRCH', 'EPERM'], () => process.kill(pid, 0));
+/** The PID of an interrupted install may now belong to any process, including this one and its shell. */
+function isInstaller(pid) {
+  if (pid === process.pid || pid === process.ppid) return false;
+  if (!succeeds(['ESRCH', 'EPERM'], () => process.kill(pid, 0))) return false;
+  const commandLine = existsSync('/proc/self/cmdline')
+    ? readIfPresent(`/proc/${pid}/cmdline`)
+    : spawnSync('ps', ['-ww', '-o', 'args=', '-p', `${pid}`], { encoding: 'utf8' }).stdout;
+  // It is unknown if there is no `ps`.
+  return typeof commandLine !== 'string' || /with-install\.mjs|npm\S*[ \0](ci|install)\b/.test(commandLine);
 }
 
 async function npm(command) {
@@ -99,7 +112,7 @@ async function npm(command) {
 
 function readIfPresent(path) {
   let text = '';
-  succeeds(['ENOENT'], () => (text = readFileSync(path, 'utf8')));
+  succeeds(['ENOENT', 'ESRCH'], () => (text = readFileSync(path, 'utf8')));
   return text;
 }
 

@@ -73,6 +73,18 @@ for (const victim of ['group', 'script'] as const) {
   });
 }
 
+it('a lock that names no running install is ignored', { timeout: 120_000 }, async () => {
+  const project = newProject();
+  await run(project).output;
+  const lock = join(project, 'build/install.pid');
+  for (const text of ['', '\n', '0', '-1', 'text', '\0\0\0', '99999999999']) {
+    writeFileSync(lock, text);
+    assert.equal(await run(project).output, 'ran\n', JSON.stringify(text));
+  }
+  writeFileSync(lock, `${process.pid}\n`);
+  assert.match(await run(project).output, /^torc: installing.*^ran$/ms);
+});
+
 /** The program of `node` stands in for the pinned Node. */
 function pack(name: string): MockPackage {
   const manifest = { name, version: '1.0.0', engines: { node: '>=999' }, bin: { [name]: 'program' } };
