@@ -7,6 +7,7 @@ import { Command } from 'commander';
 import { EXIT_CODE_SUMMARY } from './exit-codes.ts';
 import { HELP_STYLE, boldHeading, wrapText } from './command-help.ts';
 import { watchRepeatedFlags } from './flags/repeated-flags.ts';
+import { adviceForGuessedCommand, adviseOnUnknownWords } from './unknown-words.ts';
 import { packageVersion } from './version.ts';
 
 interface Entry {
@@ -105,7 +106,11 @@ export async function torcProgram(main: string, asked?: string): Promise<Command
   for (const { group, load } of wanted) {
     program.addCommand((await load(program, main)).helpGroup(group));
   }
+  // `torc help restore` prints the general help.
+  const advice = adviceForGuessedCommand(asked ?? '');
+  if (advice !== undefined) program.addHelpText('after', `\n${wrapText(`There is no command ${asked}. ${advice}`)}`);
   for (const command of [program, ...program.commands]) {
+    adviseOnUnknownWords(command);
     command
       .configureHelp(HELP_STYLE)
       .exitOverride()
