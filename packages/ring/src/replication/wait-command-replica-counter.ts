@@ -53,14 +53,15 @@ export class WaitCommandReplicaCounter {
     return Number.isFinite(min) ? min : 0;
   }
 
-  /** The lowest number of replicas that a write to any partition can reach now, including the leader. */
-  get minReachableReplicaCount(): number {
-    let min = Number.POSITIVE_INFINITY;
+  /** The members that a write can reach now, including the leader, in the partition that has the fewest. */
+  get fewestReachableReplicas(): readonly number[] {
+    let fewest: readonly number[] | undefined;
     for (const { replicas } of this.#member.ring.topology.classes.flatMap(({ placements }) => placements)) {
       const counted = replicas.filter((replica) => replica.counted);
-      min = Math.min(min, reachableReplicas(this.#member, counted).length);
+      const reachable = reachableReplicas(this.#member, counted);
+      if (reachable.length < (fewest?.length ?? Infinity)) fewest = reachable;
     }
-    return Number.isFinite(min) ? min : 0;
+    return fewest ?? [];
   }
 
   /**

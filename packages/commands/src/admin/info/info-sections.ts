@@ -4,6 +4,7 @@ import type { NodeStats, TorcNode } from '@torc/node/node';
 import { REDIS_VERSION } from '../../scripting/lua/redis-library.ts';
 import type { AdminRingAccess } from '../admin-ring.ts';
 import type { AdminCall, AdminCommandServices } from '../admin-server.ts';
+import { withTlsPortsIfClientUsesTls } from '../cluster/client-addresses.ts';
 import { clusterInfoFields } from '../cluster/cluster-view.ts';
 import { sentinelInfo, sentinelView } from '../sentinel/sentinel-view.ts';
 import { availabilityZone, type ServerMode, serverMode } from '../server-mode.ts';
@@ -28,10 +29,11 @@ export function infoSections(call: AdminCall, keysByDb: ReadonlyMap<number, numb
 }
 
 function nodeSections(
-  { node, server: info, ringHost: host }: AdminCall,
+  call: AdminCall,
   mode: ServerMode,
   keysByDb: ReadonlyMap<number, number>,
 ): readonly InfoSection[] {
+  const { node, server: info, ringHost: host } = call;
   const figures = node.figures();
   const uptimeSeconds = Math.max(0, Math.floor((node.wallMs() - info.startedWallMs) / 1000));
   const { os, archBits } = info.platform();
@@ -74,7 +76,7 @@ function nodeSections(
       },
     },
     { title: 'Stats', fields: statsFields(info) },
-    { title: 'Replication', fields: replicationFields(host) },
+    { title: 'Replication', fields: replicationFields(host && withTlsPortsIfClientUsesTls(call, host)) },
     { title: 'CPU', fields: cpuFields(info) },
     { title: 'Modules', fields: {} },
     { title: 'Commandstats', isExtra: true, fields: commandStats(info) },
@@ -101,11 +103,27 @@ export function dataInMemoryBytes({ engine: { memtableUsedBytes, memory } }: Nod
 
 /**
  * `connected_slaves` is a count that WAIT can reach for any key, because Redisson waits for that many replicas with
- * each lock. There are no `slave0` lines, since Lettuce and Predis would connect to those nodes as read-only replicas.
+ * each lock. Monitors expect as many `slaveN` lines, and subtract their offsets from the master's.
  */
 function replicationFields(host: AdminRingAccess | undefined): InfoSection['fields'] {
-  const replicaCount = host?.ring.replicaCounter.minReachableReplicaCount ?? 1;
-  return { role: 'master', connected_slaves: Math.max(0, replicaCount - 1), master_failover_state: 'no-failover' };
+  const followers = host === undefined ? [] : followerLines(host);
+  return {
+    role: 'master',
+    connected_slaves: followers.length,
+    ...Object.fromEntries(followers.map((line, at) => [`slave${at}`, line])),
+    master_failover_state: 'no-failover',
+    master_repl_offset: 0,
+  };
+}
+
+function followerLines(host: AdminRingAccess): string[] {
+  const { ring } = host;
+  const replicas = ring.replicaCounter.fewestReachableReplicas;
+  const leader = replicas.includes(ring.actor) ? ring.actor : replicas[0];
+  return replicas
+    .filter((actor) => actor !== leader)
+    .map((actor) => host.placeOf(ring.nameOf(actor)))
+    .map((place) => `ip=${place?.host ?? '?'},port=${place?.respPort ?? 0},state=online,offset=0,lag=0`);
 }
 
 function cpuFields(info: AdminCommandServices): InfoSection['fields'] {
