@@ -84,7 +84,7 @@ test('after a failed sync, writes fail with `unknown`, and reads return only dur
   assert.deepEqual(await world.outcomes(...later), ['unknown', 'closed', 'old', 'done']);
 });
 
-test('a TorcError has the underlying Refusal or DiskError as its cause, and the same message', async () => {
+test('a TorcError has the underlying Refusal or DiskError as its cause, and adds the call to its message', async () => {
   const world = new World();
   const first = await world.open();
   await world.outcomes(first.store.put('k', 'old'));
@@ -93,7 +93,7 @@ test('a TorcError has the underlying Refusal or DiskError as its cause, and the 
   const codesOf = async (call: Promise<unknown>): Promise<string[]> => {
     const error = await world.scheduler.settle(call.catch((thrown: unknown) => thrown));
     assert.ok(error instanceof TorcError && (error.cause instanceof Refusal || error.cause instanceof DiskError));
-    assert.equal(error.message, error.cause.message);
+    assert.equal(error.message.replace(/ \((GET|PUT) ".*\)$/, ' (call)'), `${error.cause.message} (call)`);
     return [error.code, error.cause.code];
   };
   // Fail two reads: the asynchronous load of the key, and the command's retry.

@@ -18,7 +18,7 @@ const ERROR_ADVICE: Partial<Readonly<Record<TorcErrorCode, string>>> = {
   unavailable: 'check torc status for nodes that are down, or use a lower --level so that fewer replicas are needed',
   'level-impossible': 'use a lower --level',
   'timed-out': 'try again, or check the nodes with torc status',
-  full: 'free some disk space; reads and deletes still work',
+  full: 'torc status names the cause; reads and deletes still work',
   damaged: 'stop the node and run torc fsck on its directory',
   denied: 'check the permissions of the user with ACL GETUSER',
   busy: 'send fewer requests at a time',

@@ -3,6 +3,7 @@
  * `aborted` if it had not been sent yet, and with `unknown` otherwise.
  */
 import type { Timer } from '@torc/base/ports/clock';
+import { type CallSubject, rejectWithContext } from './call-failure.ts';
 import { TorcError, UnknownOutcome } from './errors.ts';
 import type { Level } from '@torc/base/consistency-level';
 import { checkConsistencyLevel } from './levels.ts';
@@ -46,6 +47,9 @@ export class PendingCall {
   onEnd: (() => void) | undefined;
   /** Whether it writes keys of several leaders, so that it must wait for the earlier calls to other nodes. */
   followsEarlierCalls = false;
+  /** The latest request and its node, for error messages. */
+  subject: CallSubject | undefined;
+  node: string | undefined;
   readonly #clock: CallTimeoutClock;
   readonly #signal: AbortSignal | undefined;
   readonly #sharedDeadline: StepOptions['deadline'];
@@ -90,13 +94,20 @@ export class PendingCall {
 
   /** Runs `work`. On a timeout or an abort it rejects immediately, without waiting for `work` to finish. */
   run<T>(work: () => T | Promise<T>): Promise<T> {
-    return new Promise((resolve, reject) => {
+    return new Promise((resolve) => {
       const signal = this.#signal;
       if (signal?.aborted === true) throw this.#end('aborted', 'the call was aborted', signal.reason);
-      const working = work();
+      let working: T | Promise<T>;
+      try {
+        working = work();
+      } catch (error) {
+        return resolve(this.#rejection(error));
+      }
       // A read from memory completes synchronously. Skip the timer, which would cost more than the read.
       if (!(working instanceof Promise)) return resolve(working);
+      let hasEnded = false;
       const finish = (): void => {
+        hasEnded = true;
         timer.cancel();
         signal?.removeEventListener('abort', onAbort);
         this.#interruptListeners = [];
@@ -104,8 +115,9 @@ export class PendingCall {
         this.onEnd = undefined;
       };
       const fail = (error: unknown): void => {
+        if (hasEnded) return;
         finish();
-        reject(error);
+        resolve(this.#rejection(error));
       };
       const onAbort = (): void => fail(this.#end('aborted', 'the call was aborted', signal?.reason));
       const onTimeout = (): void => {
@@ -138,6 +150,12 @@ export class PendingCall {
         resolve();
       });
     });
+  }
+
+  /** A call without a request may run the application's function, whose errors must stay as they are. */
+  #rejection(reason: unknown): Promise<never> {
+    const isOwn = reason instanceof TorcError && (this.subject !== undefined || reason === this.#interruption);
+    return isOwn ? rejectWithContext(reason, this.subject, this.node) : Promise.reject(reason);
   }
 
   #renew(): boolean {

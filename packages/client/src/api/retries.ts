@@ -7,6 +7,7 @@
  * `unknown`, and in an overloaded queue no call would have enough time left to succeed.
  */
 import type { CallOptions } from './call.ts';
+import { describeUpdate } from './call-failure.ts';
 import { Deadline } from './deadline.ts';
 import { TorcError } from './errors.ts';
 import type { StoreCalls } from './store-calls.ts';
@@ -36,18 +37,18 @@ export class Retries {
   untilCommitted<T>(names: readonly string[], attempt: RunAttempt<T>): Promise<T> {
     // No attempt starts after the deadline, even if the keys are free.
     this.deadline.callOptions();
-    return this.#calls.inTurn(names, this.deadline, () => this.#repeat(attempt));
+    return this.#calls.inTurn(names, this.deadline, () => this.#repeat(names, attempt));
   }
 
-  async #repeat<T>(attempt: RunAttempt<T>): Promise<T> {
+  async #repeat<T>(names: readonly string[], attempt: RunAttempt<T>): Promise<T> {
     for (let conflictCount = 1; ; conflictCount += 1) {
       const committed = await attempt(new Deadline(this.#calls, this.#options));
       if (committed !== undefined) return committed.result;
-      await this.#pause(conflictCount);
+      await this.#pause(names, conflictCount);
     }
   }
 
-  async #pause(conflictCount: number): Promise<void> {
+  async #pause(names: readonly string[], conflictCount: number): Promise<void> {
     // The pause is random, so that processes which have collided once do not collide again.
     const pauseMs = Math.random() * Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** (conflictCount - 1));
     try {
@@ -55,7 +56,7 @@ export class Retries {
     } catch (error) {
       if (!(error instanceof TorcError && error.code === 'timed-out')) throw error;
       const text = `the call timed out after ${conflictCount} conflicts with other writes: nothing was written`;
-      throw new TorcError('timed-out', `${text}. ${OWN_WRITES}`, { cause: error });
+      throw new TorcError('timed-out', `${text} (${describeUpdate(names)}). ${OWN_WRITES}`, { cause: error });
     }
   }
 }

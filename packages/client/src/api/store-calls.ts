@@ -7,6 +7,7 @@
  */
 import { bytesToMapKey } from './bytes.ts';
 import { type CallOptions, type CallTimeoutClock, PendingCall } from './call.ts';
+import { describeUpdate } from './call-failure.ts';
 import { CommitProgress } from './commit-progress.ts';
 import type { Deadline } from './deadline.ts';
 import type { StoreDriver } from './driver.ts';
@@ -137,7 +138,7 @@ export class StoreCalls {
       if (!(error instanceof TorcError && error.code === 'timed-out')) throw error;
       const text =
         "the call timed out while it waited for this store's earlier updates of the key: nothing was written";
-      throw new TorcError('timed-out', text);
+      throw new TorcError('timed-out', `${text} (${describeUpdate(names)})`);
     };
     const { turn, leave } = this.queues.join(names);
     deadline.takePosition();

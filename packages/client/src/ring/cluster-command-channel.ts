@@ -77,6 +77,7 @@ export class ClusterCommandChannel implements CommandChannel {
   }
 
   subscribe(topics: SubscriptionTopics, sink: MessageSink, call: PendingCall): Promise<void> {
+    call.subject = { args: ['SUBSCRIBE'], key: topics.names[0] };
     const nodes = new NodeRotation(this.#endpoints, this.#platform.fraction());
     return new SubscriberLink(this.#platform, { setup: this.#endpoints.setup, topics, sink, call, nodes }).ready;
   }
@@ -84,6 +85,7 @@ export class ClusterCommandChannel implements CommandChannel {
   /** Sends a request, and retries it on other nodes where that is safe. */
   ask(request: Request, call: PendingCall): Promise<Reply> {
     const { levelDenial } = this.#endpoints;
+    call.subject = request;
     // Fail without sending if the request needs another level than `quorum` and the user lacks permission for
     // TORC.LEVEL, which sets that level. The command would be pipelined behind the rejected TORC.LEVEL, and would run
     // at the wrong level.
@@ -109,6 +111,7 @@ export class ClusterCommandChannel implements CommandChannel {
     const [nearest] = replicas;
     if (nearest === undefined) return undefined;
     const others = this.#endpoints.inOrder(key);
+    call.node = nearest.address;
     const reply = this.#hedgedReads.read(
       replicas,
       call,
@@ -164,8 +167,10 @@ export class ClusterCommandChannel implements CommandChannel {
     const connectionLevel = this.#endpoints.levelDenial === undefined ? wanted : undefined;
     const asksMet = request.wantsMet === true && this.#knowsMet;
     const nodes = { preferred: route[0], used: route[0] };
+    call.node = route[0].address;
     const reply = this.#lanes.send(route, request, call, (endpoint) => {
       nodes.used = endpoint;
+      call.node = endpoint.address;
       try {
         return request.mayBlock === true
           ? endpoint.askOnOwnConnection(args, call, connectionLevel)

@@ -77,6 +77,7 @@ export class ClusterNode {
     const channel = createEmbeddedCommandChannel(
       requireBucket(buckets, name).db,
       () => this.#requireRunning().embedded,
+      { name: this.name },
     );
     return new Store(
       new RedisCommandStoreDriver(channel, { freshId: () => randomBytes(8) }),

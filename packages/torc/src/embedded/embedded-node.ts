@@ -233,13 +233,15 @@ function refusalOf(reply: Reply, call: PendingCall): TorcError | undefined {
 export function createEmbeddedCommandChannel(
   db: number,
   now: () => EmbeddedNode,
-  close = (): Promise<void> => Promise.resolve(),
+  { close = () => Promise.resolve(), name }: { readonly close?: () => Promise<void>; readonly name?: string } = {},
 ): CommandChannel {
   // The calls that were pending on a killed node never leave their order, so a restarted node needs a new one.
   const orders = new WeakMap<EmbeddedNode, CallOrder>();
   return {
     isRedisOnly: false,
     ask(request, call) {
+      call.subject = request;
+      call.node = name;
       const node = now();
       let order = orders.get(node);
       if (order === undefined) orders.set(node, (order = new CallOrder()));

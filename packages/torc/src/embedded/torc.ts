@@ -106,7 +106,7 @@ export class Torc extends Store {
   private constructor(opened: Opened, bucket: Bucket) {
     const close = (): Promise<void> => (opened.closing ??= keepAliveUntil(closeAll(opened)));
     super(
-      new RedisCommandStoreDriver(createEmbeddedCommandChannel(bucket.db, () => nodeOf(opened), close)),
+      new RedisCommandStoreDriver(createEmbeddedCommandChannel(bucket.db, () => nodeOf(opened), { close })),
       NODE_JS_CLOCK,
       opened.options,
     );
