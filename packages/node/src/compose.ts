@@ -292,6 +292,7 @@ function recordStart(engine: Engine, { actor, boot }: NodeIdentity): void {
     const remedy = diskLimitOf(engine.parts.reserve.lastError) ?? 'free some disk space';
     throw new DiskError('full', '', `cannot start because the disk is full: ${remedy}`);
   }
+  if (engine.isFull) engine.parts.reserve.restoreLastPart();
 }
 
 function checkBuckets({ buckets }: NodeOptions): void {

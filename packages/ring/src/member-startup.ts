@@ -1,6 +1,8 @@
 /** The steps of a member's start that use the disk. They run before its parts are composed. */
+import { DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import type { Random } from '@torc/base/ports/random';
+import { DiskReserve } from '@torc/storage/disk-reserve';
 import { isCheckpoint } from '@torc/storage/maintenance/checkpoint';
 import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
 import type { JoiningNode, Membership, RingEntry } from '@torc/node/ring-entry';
@@ -39,7 +41,10 @@ export function ringEntryOf<Member extends Membership>(
       if (delayMs > 0) await sleep(clock, delayMs);
       const start = { boot: node.identity.boot, bootId: random.fork('life').uint32() };
       const isolation = await Isolation.begin(disk, files.ownBoots, { actor, ...start });
-      await files.ownBoots.add(start);
+      await files.ownBoots.add(start).catch((error: unknown) => {
+        if (!(error instanceof DiskError && error.code === 'full' && new DiskReserve(disk).release())) throw error;
+        return files.ownBoots.add(start);
+      });
       return () => compose({ node, parts, listener, files, start, isolation, random, disk });
     };
   };

@@ -1,13 +1,17 @@
 /**
- * Keeps disk space in reserve, in a file of zeros. When the disk fills up, the file is deleted, so that there is still
- * room to log key deletions. Once there is enough free space to recreate the file, normal writes resume without a
+ * Keeps disk space in reserve, in a file of zeros. When the disk fills up, the space is released, so that there is
+ * still room to log key deletions. Once there is enough free space to recreate the file, normal writes resume without a
  * restart.
+ *
+ * The file has a *last part* beyond the configured size, which stays. Deletes can use up the rest, and the node must
+ * still be able to start.
  *
  * With the option `reserveStepBytes`, a small directory has a small reserve, because deleting, flushing and compacting
  * little data takes little space. The engine grows the file before it admits a write, so the data cannot outrun it.
  */
 import { DiskError } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
+import { freeDiskBytes } from './background/space-budget.ts';
 import type { EngineOptions } from './options.ts';
 
 const RESERVE_NAME = 'reserve';
@@ -19,6 +23,12 @@ const PIECE_BYTES = 256 * 1024;
  */
 const RESERVE_PER_DATA_BYTE = 8;
 
+/**
+ * The last part is `share` of the reserve, in whole steps and up to `maxBytes`. On a full disk it takes at most
+ * `spaceShare` of the space that is left.
+ */
+const LAST_PART = { share: 1 / 2, stepBytes: 16 * 1024, maxBytes: 4 * 1024 * 1024, spaceShare: 7 / 8 };
+
 type ReserveSizes = Pick<EngineOptions, 'reserveBytes' | 'reserveStepBytes'>;
 
 export class DiskReserve {
@@ -26,10 +36,13 @@ export class DiskReserve {
   readonly #maxBytes: number;
   readonly #stepBytes: number;
   readonly #dataBytes: () => number;
-  /** The size of the finished file. 0 while there is none. */
+  /** The size of the finished file without its last part. 0 while it is released. */
   #heldBytes = 0;
-  /** Set when `release` deletes the reserve file. It tells a `refill` call that is still writing the file to stop. */
+  /** Set by `release`. It tells a `refill` call that is still writing the file to stop. */
   #isReleased = false;
+  /** It does not follow the data on a full disk, where it would take the space that deletes need. */
+  #lastPartBytes = 0;
+  #isLastPartShared = false;
   /** Whether the file exists, and is below its maximum size. */
   mayGrow = false;
   /** The engine's latest error for lack of space. Undefined once the file has been restored. */
@@ -37,7 +50,7 @@ export class DiskReserve {
 
   /**
    * `dataBytes` returns the size of the tables and memtables. It must be at least the uncompressed size of the keys,
-   * because the log does not compress tombstones. The defaults suit a caller that only releases.
+   * because the log does not compress tombstones. The defaults suit a start, which releases the last part too.
    */
   constructor(disk: Disk, sizes: ReserveSizes = { reserveBytes: 0 }, dataBytes: () => number = () => 0) {
     this.#disk = disk;
@@ -46,7 +59,7 @@ export class DiskReserve {
     this.#dataBytes = dataBytes;
   }
 
-  /** The size that the file should have for the current data. */
+  /** The size that the reserve should have for the current data. */
   get wantedBytes(): number {
     if (this.#stepBytes >= this.#maxBytes) return this.#maxBytes;
     const steps = Math.floor((this.#dataBytes() * RESERVE_PER_DATA_BYTE) / this.#stepBytes) + 1;
@@ -66,26 +79,26 @@ export class DiskReserve {
     }
   }
 
-  /** Creates the reserve asynchronously unless it exists. Returns `false` if it does not fit. */
+  /** Creates the reserve asynchronously unless it exists. If it does not fit, deletes all of it and returns `false`. */
   async refill(): Promise<boolean> {
     const { wantedBytes } = this;
     if (wantedBytes === 0) return true;
     try {
-      if (this.#trimTo(wantedBytes) < wantedBytes) {
-        this.release();
-        this.#isReleased = false;
-        await this.#write(this.#disk.create(RESERVE_NAME), wantedBytes);
-        if (this.#isReleased) return false;
+      this.#lastPartBytes = lastPartBytesOf(wantedBytes);
+      const fileBytes = wantedBytes + this.#lastPartBytes;
+      this.#isReleased = false;
+      if (this.#trimTo(fileBytes) < fileBytes) await this.#write(this.#open(), fileBytes);
+      if (!this.#isReleased) {
+        this.#hold(wantedBytes);
+        this.lastError = undefined;
+        return true;
       }
-      this.#hold(wantedBytes);
-      this.lastError = undefined;
-      return true;
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
       this.lastError = error;
-      this.release();
-      return false;
     }
+    this.#releaseTo(0);
+    return false;
   }
 
   /**
@@ -95,13 +108,9 @@ export class DiskReserve {
   grow(): boolean {
     const { wantedBytes } = this;
     if (wantedBytes <= this.#heldBytes) return true;
-    let file: DiskFile | undefined;
     try {
-      file = this.#exists() ? this.#disk.open(RESERVE_NAME) : this.#disk.create(RESERVE_NAME);
-      const zeros = new Uint8Array(Math.min(PIECE_BYTES, this.#stepBytes));
-      for (let at = file.sizeBytes(); at < wantedBytes; ) {
-        at += file.writeNow(zeros, 0, Math.min(zeros.length, wantedBytes - at), at);
-      }
+      this.#extendTo(wantedBytes + lastPartBytesOf(wantedBytes));
+      this.#lastPartBytes = lastPartBytesOf(wantedBytes);
       this.#hold(wantedBytes);
       return true;
     } catch (error) {
@@ -109,15 +118,16 @@ export class DiskReserve {
       this.lastError = error;
       // After any other failure, such as a lack of file descriptors, the next write tries again.
       return error.code !== 'full';
-    } finally {
-      file?.close();
     }
   }
 
   /** Frees half of the file while `work` runs. If that half no longer fits afterwards, the next write finds out. */
   async lend<T>(work: () => Promise<T>): Promise<T> {
     if (this.#heldBytes === 0) return work();
-    this.#heldBytes = this.#trimTo(Math.ceil(this.wantedBytes / 2));
+    this.#heldBytes = Math.max(
+      1,
+      this.#trimTo(Math.ceil(this.wantedBytes / 2) + this.#lastPartBytes) - this.#lastPartBytes,
+    );
     this.mayGrow = false;
     try {
       return await work();
@@ -127,13 +137,55 @@ export class DiskReserve {
     }
   }
 
-  /** Deletes the reserve. Returns whether it existed. */
+  /** Frees all but the last part. Returns whether there was anything to free. */
   release(): boolean {
+    return this.#releaseTo(this.#keptBytes);
+  }
+
+  /** Takes back what a start has spent of the last part, as far as there is space. */
+  restoreLastPart(): void {
+    try {
+      if (this.#keptBytes === 0) return;
+      const affordableBytes = Math.floor(LAST_PART.spaceShare * (this.#trimTo(Infinity) + freeDiskBytes(this.#disk)));
+      this.#extendTo(Math.min(this.#keptBytes, affordableBytes));
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+    }
+  }
+
+  /** Frees half of the last part too, for a caller that is about to free much more. */
+  setLastPartShared(isShared: boolean): void {
+    this.#isLastPartShared = isShared;
+    if (isShared) this.release();
+  }
+
+  get #keptBytes(): number {
+    return this.#lastPartBytes / (this.#isLastPartShared ? 2 : 1);
+  }
+
+  #releaseTo(keptBytes: number): boolean {
     this.#isReleased = true;
     this.#hold(0);
     if (!this.#exists()) return false;
+    if (keptBytes > 0) return this.#trimTo(Infinity) > this.#trimTo(keptBytes);
     this.#disk.remove(RESERVE_NAME);
     return true;
+  }
+
+  #open(): DiskFile {
+    return this.#exists() ? this.#disk.open(RESERVE_NAME) : this.#disk.create(RESERVE_NAME);
+  }
+
+  #extendTo(sizeBytes: number): void {
+    const file = this.#open();
+    try {
+      const zeros = new Uint8Array(Math.min(PIECE_BYTES, this.#stepBytes));
+      for (let at = file.sizeBytes(); at < sizeBytes; ) {
+        at += file.writeNow(zeros, 0, Math.min(zeros.length, sizeBytes - at), at);
+      }
+    } finally {
+      file.close();
+    }
   }
 
   #hold(sizeBytes: number): void {
@@ -163,7 +215,7 @@ export class DiskReserve {
   async #write(file: DiskFile, sizeBytes: number): Promise<void> {
     try {
       const zeros = new Uint8Array(Math.min(PIECE_BYTES, sizeBytes));
-      for (let at = 0; at < sizeBytes && !this.#isReleased; ) {
+      for (let at = file.sizeBytes(); at < sizeBytes && !this.#isReleased; ) {
         at += await file.writeLater(zeros, 0, Math.min(zeros.length, sizeBytes - at), at);
       }
       await file.syncLater();
@@ -171,4 +223,9 @@ export class DiskReserve {
       file.close();
     }
   }
+}
+
+function lastPartBytesOf(reserveBytes: number): number {
+  const { share, stepBytes, maxBytes } = LAST_PART;
+  return Math.floor(Math.min(share * reserveBytes, maxBytes) / stepBytes) * stepBytes;
 }

@@ -370,7 +370,9 @@ export class Compactor {
 
   /** Returns the disk space that a compaction step must leave free for flushes and the commit log. */
   #keepFreeBytes(): number {
-    const { memtables, options } = this.#context;
+    const { disk, memtables, options } = this.#context;
+    // If a flush does not fit anyway, only a compaction can make room for it.
+    if (this.#isDiskFull && memtables.usedBytes > freeDiskBytes(disk)) return 2 * options.aheadBytes;
     // A flush ends the segment, and is due after `logBytes`.
     const segmentBytes = Math.min(options.segmentBytes, options.logBytes);
     return memtables.usedBytes + (this.#isDiskFull || this.usesLastSpace ? 2 * options.aheadBytes : segmentBytes);

@@ -8,11 +8,12 @@ import type { Timer } from '@torc/base/ports/clock';
 import { stateWithFirstRetainedSegment } from '../maintenance/log-retention.ts';
 import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
 import type { FlushJob, FlushResult } from '../jobs/job-codec.ts';
+import type { KeyRange } from '../key.ts';
 import type { ManifestTable } from '../manifest/edit.ts';
 import type { EngineStateAtMemtableFreeze, RefCountedMemtable } from '../memtable/memtable-set.ts';
 import { flushRateLimit } from './flush-rate.ts';
 import { RATE_REVIEW_MS } from './job-rate-limits.ts';
-import { freeDiskBytes, targetTableBytes } from './space-budget.ts';
+import { CompactionSpaceBudget, freeDiskBytes, targetTableBytes } from './space-budget.ts';
 import { isStorageFailure, tableSettingsOf, type BackgroundContext } from './background-context.ts';
 
 const RETRY_MS = 1000;
@@ -23,10 +24,22 @@ const FIRST_BYTES_PER_SECOND = 32 * 1024 * 1024;
 /** Flushes smaller than this fraction of a full memtable are not used to measure the flush speed. */
 const MEASURED_SHARE = 1 / 8;
 
+/** Key ranges that flushes leave out, because they are being dropped. The tables must have no entries in them. */
+export interface FlushOmission {
+  readonly ranges: readonly KeyRange[];
+  /**
+   * Subtracts the omitted keys of this memtable from the key counts, and resolves to a function that undoes that.
+   * Resolves to `undefined` if the memtable must be flushed whole.
+   */
+  uncount(held: RefCountedMemtable): Promise<(() => void) | undefined>;
+}
+
 export class Flusher {
   readonly #context: BackgroundContext;
   #running: Promise<void> | undefined;
   #retry: Timer | undefined;
+  #omission: FlushOmission | undefined;
+  readonly #spaceBudget: CompactionSpaceBudget;
   #bytesPerSecond = FIRST_BYTES_PER_SECOND;
   #flushedBytes = 0;
   #nextRank: number;
@@ -41,6 +54,7 @@ export class Flusher {
   constructor(context: BackgroundContext, nextRank: number) {
     this.#context = context;
     this.#nextRank = nextRank;
+    this.#spaceBudget = new CompactionSpaceBudget(context.clock);
   }
 
   get bytesPerSecond(): number {
@@ -89,14 +103,30 @@ export class Flusher {
     }
   }
 
+  /** Like `flushNow`, for memtables that do not fit on the disk whole. Resolves to false if one was flushed whole. */
+  async flushWithout(omission: FlushOmission): Promise<boolean> {
+    this.#omission = omission;
+    try {
+      await this.flushNow();
+      return this.#omission === omission;
+    } finally {
+      this.#omission = undefined;
+    }
+  }
+
   async #flushAll(): Promise<void> {
-    const { memtables, isClosed, probe } = this.#context;
+    const { disk, memtables, isClosed, isFull, probe } = this.#context;
     for (let held = memtables.frozen.at(-1); held !== undefined && !isClosed(); held = memtables.frozen.at(-1)) {
       // A memtable can be flushed only when its log segments are durable, which happens when the log switches to a new
       // segment. If that switch is still pending, stop here. The switch wakes the flusher again.
       if ((held.frozenAt as EngineStateAtMemtableFreeze).logFloor > this.#context.logSegment()) return;
+      // A flush that does not fit takes the last space from the log while it runs, so it is not repeated in vain.
+      const mayFit =
+        !isFull() || this.#omission !== undefined || this.#spaceBudget.failedBytes(freeDiskBytes(disk)) > 0;
+      if (!mayFit) return this.#retryLater();
       try {
-        await this.#flush(held);
+        await this.#flushWithOmission(held);
+        this.#spaceBudget.onSuccess();
       } catch (error) {
         // Treat any storage failure as a failed flush, including a failure to open the new table. No data is lost,
         // because the commit log still holds it.
@@ -104,12 +134,31 @@ export class Flusher {
         if (isClosed()) return;
         this.#context.failed(error);
         probe.reached('flush-failed');
-        if (error instanceof DiskError && error.code === 'full') this.#context.full(error);
-        this.#retry?.cancel();
-        this.#retry = this.#context.clock.setTimer(RETRY_MS, () => this.#context.inBackground(this.wake()));
-        return;
+        if (error instanceof DiskError && error.code === 'full') {
+          this.#spaceBudget.onOutOfSpace(0, freeDiskBytes(disk));
+          this.#context.full(error);
+        }
+        return this.#retryLater();
       }
     }
+  }
+
+  #retryLater(): void {
+    this.#retry?.cancel();
+    this.#retry = this.#context.clock.setTimer(RETRY_MS, () => this.#context.inBackground(this.wake()));
+  }
+
+  async #flushWithOmission(held: RefCountedMemtable): Promise<void> {
+    const omission = this.#omission;
+    const recount = omission && (await omission.uncount(held));
+    try {
+      await this.#flush(held, recount && omission?.ranges);
+    } catch (error) {
+      recount?.();
+      throw error;
+    }
+    // The tables may have entries in the ranges now.
+    if (recount === undefined) this.#omission = undefined;
   }
 
   /**
@@ -131,7 +180,7 @@ export class Flusher {
     await this.#running;
   }
 
-  async #flush(held: RefCountedMemtable): Promise<void> {
+  async #flush(held: RefCountedMemtable, omitted: readonly KeyRange[] | undefined): Promise<void> {
     const { control, manifest, memtables, versionSet, probe } = this.#context;
     const at = held.frozenAt as EngineStateAtMemtableFreeze;
     if (probe.planted('memtable-dropped-before-its-table')) {
@@ -139,7 +188,7 @@ export class Flusher {
       memtables.releaseLastFlushed();
     }
     const keyFilter = versionSet.filterForNextTable();
-    const { metas } = await this.#write(held, keyFilter);
+    const { metas } = await this.#write(held, keyFilter, omitted);
     await this.#archiveLog(at.logFloor);
     const put: ManifestTable[] = metas.map((meta) => ({ rank: this.#nextRank, meta, holes: [], damaged: [] }));
     if (metas.length > 0) {
@@ -184,7 +233,11 @@ export class Flusher {
     }
   }
 
-  #write(held: RefCountedMemtable, keyFilter: GlobalKeyFilter): Promise<FlushResult> {
+  #write(
+    held: RefCountedMemtable,
+    keyFilter: GlobalKeyFilter,
+    omitted: readonly KeyRange[] | undefined,
+  ): Promise<FlushResult> {
     const { memtable } = held;
     if (memtable.count === 0) return Promise.resolve({ metas: [] });
     const { control, disk, options, versionSet } = this.#context;
@@ -198,6 +251,7 @@ export class Flusher {
       ...(isShort ? { targetBytes } : {}),
       settings: tableSettingsOf(this.#context, false),
       entries: memtable.count,
+      ...(omitted && { omitted }),
       filled: chunks.map((_, chunk) => memtable.arena.filledBytes(chunk)),
     };
     const buffers = [keyFilter.buffer, ...chunks.map((chunk) => chunk.buffer)];

@@ -75,10 +75,14 @@ export class CompactionSpaceBudget {
    * much of that space must stay free for flushes and the commit log.
    */
   availableBytes(free: number, kept: number): number {
-    const room = Math.max(0, free - kept);
+    return Math.min(Math.max(0, free - kept), this.failedBytes(free) / 2);
+  }
+
+  /** Returns the size of the step that has run out of space, or infinity once the limit is lifted. */
+  failedBytes(free: number): number {
     if (this.#failed !== undefined && free > this.#failed.free * FREE_SPACE_GROWTH) this.#failed = undefined;
     if (this.#failed !== undefined && this.#clock.monotonicMs() >= this.#failed.untilMs) this.#failed = undefined;
-    return this.#failed === undefined ? room : Math.min(room, this.#failed.bytes / 2);
+    return this.#failed?.bytes ?? Number.POSITIVE_INFINITY;
   }
 
   onOutOfSpace(bytes: number, free: number): void {

@@ -44,6 +44,9 @@ const LOG_EXCESS = 1.5;
  */
 const BUSY_FACTOR = 2;
 
+/** A flush makes replication store its positions, which takes less than this. */
+const FLUSH_CAUSED_BYTES = 1024;
+
 export interface SpaceReclaimerCommitLogPort {
   /** Bytes appended to the commit log since the engine opened. */
   writtenBytes(): number;
@@ -70,6 +73,8 @@ export class SpaceReclaimer {
    * by sampling. The initial value of -1 forces one such estimate after startup.
    */
   #sampledRecords = -1;
+  /** The total bytes written to the commit log, as of the last flush by `makeRoom`. */
+  #flushedAtBytes = -1;
   #wasSampledIdle = false;
   #nextSampleMs = 0;
   /** The garbage that the last sample found, plus all bytes that compaction had freed by then. */
@@ -117,6 +122,22 @@ export class SpaceReclaimer {
     return bytes;
   }
 
+  /** Flushes and compacts on a full disk. The few records that a flush itself causes are no reason for another. */
+  async makeRoom(): Promise<void> {
+    const { memtables, options } = this.#context;
+    const { liveBytes } = memtables.active.memtable;
+    // Behind a flush that does not fit, each further memtable would only take another log segment.
+    const isDue =
+      memtables.frozen.length > 0
+        ? liveBytes >= minGarbageBytesToReclaim(options)
+        : this.#log.writtenBytes() > this.#flushedAtBytes || liveBytes > FLUSH_CAUSED_BYTES;
+    if (isDue) {
+      await this.#log.flush();
+      this.#flushedAtBytes = this.#log.writtenBytes();
+    }
+    await this.#compactor.wake();
+  }
+
   /** Flushes the memtable and deletes its log segments instead of keeping them for reuse. */
   async emptyLog(): Promise<void> {
     await this.#log.releaseUnused();
@@ -132,9 +153,9 @@ export class SpaceReclaimer {
     const { disk, isClosed, versionSet } = this.#context;
     const flushAndMeasure = async (): Promise<number> => {
       await this.#log.releaseUnused();
-      if (!isClosed() && this.#unflushedBytes() < freeDiskBytes(disk)) await this.emptyLog();
+      if (!isClosed() && this.unflushedBytes() < freeDiskBytes(disk)) await this.emptyLog();
       const garbage = isClosed() ? undefined : await this.#measure();
-      const logBytes = Math.max(0, this.logFileBytes() - this.#unflushedBytes() - this.#context.options.aheadBytes);
+      const logBytes = Math.max(0, this.logFileBytes() - this.unflushedBytes() - this.#context.options.aheadBytes);
       const holeBytes = versionSet.liveBytes - estimateRangeBytes(versionSet.current.runs, { from: new Uint8Array(0) });
       return Math.max(0, holeBytes) + (garbage?.flushedBytes ?? 0) + (garbage?.unflushedBytes ?? 0) + logBytes;
     };
@@ -248,14 +269,14 @@ export class SpaceReclaimer {
     await this.emptyLog();
   }
 
-  #unflushedBytes(): number {
+  unflushedBytes(): number {
     const { active, frozen } = this.#context.memtables;
     return [active, ...frozen].reduce((sum, held) => sum + held.memtable.liveBytes, 0);
   }
 
   #isLogExcessive(): boolean {
     const { options, isClosed } = this.#context;
-    const liveBytes = this.#unflushedBytes();
+    const liveBytes = this.unflushedBytes();
     // The total size of the log files above which the log is shrunk. It includes the space that the log preallocates
     // (`aheadBytes`). Freeing that space would be pointless, because the log would allocate it again.
     const limitBytes =

@@ -5,7 +5,7 @@
 import { EngineKey } from '../key.ts';
 import { engineKeyHash } from '../key-hash.ts';
 import type { Manifest } from '../manifest/manifest.ts';
-import type { MemtableSet } from '../memtable/memtable-set.ts';
+import type { MemtableSet, RefCountedMemtable } from '../memtable/memtable-set.ts';
 import type { BlockStore } from '../read/block-store.ts';
 import { CURSOR_NEEDS_DISK_READ, KEY_NOT_IN_TABLE, TableLookup } from '../sstable/table-lookup.ts';
 import type { LiveKeyCounts } from '../live-key-counts.ts';
@@ -108,6 +108,15 @@ function keyOf(bytes: Uint8Array, { manifest }: KeyCountChangeDeps): EngineKey {
 export function hasNewerVersion(bytes: Uint8Array, deps: KeyCountChangeDeps, rank: number): boolean {
   const newer = deps.versionSet.current.runs.filter((run) => run.rank > rank);
   return isInNewerData(keyOf(bytes, deps), newer, deps);
+}
+
+export function isInMemtables(
+  bytes: Uint8Array,
+  held: readonly RefCountedMemtable[],
+  deps: KeyCountChangeDeps,
+): boolean {
+  const key = keyOf(bytes, deps);
+  return held.some(({ memtable }) => memtable.find(key) !== 0);
 }
 
 function isInNewerData(key: EngineKey, newer: readonly SortedRun[], deps: KeyCountChangeDeps): boolean {

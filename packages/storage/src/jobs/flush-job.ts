@@ -7,6 +7,8 @@ import { chunkOfArenaRef, offsetOfArenaRef, prefetchEntries } from '../memtable/
 import { isLargeChunk } from '../memtable/chunk-pool.ts';
 import { ENTRY_HEADER_BYTES, entryKeyBytes, entryRecordBytes } from '../memtable/entry-layout.ts';
 import { MultiTableMergeOutput } from '../compaction/merge-tables.ts';
+import type { KeyRange } from '../key.ts';
+import { isKeyInRanges } from '../version/version.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { TableWriter } from '../sstable/table-writer.ts';
 import { jobResourcesWithGlobalKeyFilter, type TableJobResources, type WorkerResources } from './job-resources.ts';
@@ -30,7 +32,9 @@ export async function flushJob(
   const [control, keyFilter, ...buffers] = shared;
   const chunks = buffers.map((buffer) => new Uint8Array(buffer));
   const pace = new JobThrottle(ports.clock, control as SharedArrayBuffer, 'flush');
-  const refs = sortedEntryRefs(chunks, job.filled, job.entries);
+  const all = sortedEntryRefs(chunks, job.filled, job.entries);
+  const { omitted } = job;
+  const refs = omitted === undefined ? all : all.filter((ref) => !isEntryIn(omitted, chunks, ref));
   const result: FlushResult = {
     metas: await write(jobResourcesWithGlobalKeyFilter(ports, keyFilter), job, pace, chunks, refs),
   };
@@ -82,6 +86,12 @@ function addPiece(
     bytes += addEntry(output, chunks, refs[at] as number);
   }
   return { next: at, bytes };
+}
+
+function isEntryIn(ranges: readonly KeyRange[], chunks: readonly Uint8Array[], ref: number): boolean {
+  const [bytes, at] = [chunks[chunkOfArenaRef(ref)] as Uint8Array, offsetOfArenaRef(ref)];
+  const keyStart = at + ENTRY_HEADER_BYTES;
+  return isKeyInRanges(ranges, bytes, keyStart, keyStart + entryKeyBytes(bytes, at));
 }
 
 function addEntry(output: MultiTableMergeOutput, chunks: readonly Uint8Array[], ref: number): number {

@@ -52,6 +52,8 @@ export interface FlushJob {
   /** Bytes used in each memtable chunk. The chunks are passed as shared buffers. */
   readonly filled: readonly number[];
   readonly entries: number;
+  /** Key ranges whose entries are not written. */
+  readonly omitted?: readonly KeyRange[];
 }
 
 export interface CompactJob {

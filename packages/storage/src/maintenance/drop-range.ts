@@ -3,7 +3,8 @@
  * the range is kept, and the range is added to its `holes`, the key ranges that reads of the table ignore.
  *
  * Each drop is a single manifest edit, so it is atomic. The memtable is flushed first, and one flush can serve several
- * ranges.
+ * ranges. If that flush does not fit on the disk, the ranges are dropped from the tables first, and then left out of
+ * it.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import { readU32 } from '@torc/base/bytes';
@@ -14,7 +15,7 @@ import { readBucketFromKeyPrefix, type KeyRange } from '../key.ts';
 import type { ManifestTable, VersionEdit } from '../manifest/edit.ts';
 import type { RefCountedMemtable } from '../memtable/memtable-set.ts';
 import { CURSOR_AT_END, CURSOR_AT_ENTRY, CURSOR_NEEDS_DISK_READ, type Cursor } from '../cursor.ts';
-import { adjustKeyCounts, hasNewerVersion } from '../compaction/key-count-changes.ts';
+import { adjustKeyCounts, hasNewerVersion, isInMemtables } from '../compaction/key-count-changes.ts';
 import { MemtableCursor } from '../memtable/memtable-cursor.ts';
 import { BoundedCursor } from '../read/bounded-cursor.ts';
 import { coversKeyInterval, overlapsKeyInterval, unionWithRange } from '../version/key-ranges.ts';
@@ -48,7 +49,7 @@ interface LiveKeys {
 export interface KeyRangeDropRequest {
   readonly range: KeyRange;
   /**
-   * Whether the key range should still be dropped. This is checked twice: before the memtable is flushed, and again
+   * Whether the key range should still be dropped. This is checked before the memtable is flushed, and again
    * just before the range is dropped from the tables.
    */
   isDue(): boolean;
@@ -80,25 +81,26 @@ export async function dropKeyRanges(
   if (due.length === 0) return drops.length;
   const snapshot = engine.snapshots.take().withHiddenRecords();
   try {
+    const oldRank = versionSet.current.runs[0]?.rank ?? 0;
     const held = freeze();
     await flusher.flushPaced(isUrgent);
-    if (held === undefined || held.rank < 0) {
-      throw new Refusal('disk-full', 'not enough disk space to drop a key range: nothing was dropped');
-    }
+    const isFlushed = held !== undefined && held.rank >= 0;
+    const rank = isFlushed ? held.rank : oldRank;
     let values = 0;
     for (const drop of due) {
-      if (values >= MAX_VALUES) return drops.indexOf(drop);
+      if (isFlushed && values >= MAX_VALUES) return drops.indexOf(drop);
       if (!drop.isDue()) continue;
       const cursor = snapshot.cursor(drop.range, engine.parts.blocks.uncached);
       const live = await valuesOf(engine, cursor, drop.range, pause);
-      await dropFromTables(engine, live, drop.range, held.rank);
+      if (!drop.isDue()) continue;
+      await dropFromTables(engine, live, drop.range, rank);
       values += live.count;
-      if (pacing === undefined) continue;
+      if (pacing === undefined || !isFlushed) continue;
       await pause();
       // After another flush, each key would have to be looked up in the newer run. The next call avoids that.
-      if (compactor.isNeeded || versionSet.current.runs.some(({ rank }) => rank > held.rank))
-        return drops.indexOf(drop) + 1;
+      if (compactor.isNeeded || versionSet.current.runs.some((run) => run.rank > rank)) return drops.indexOf(drop) + 1;
     }
+    if (!isFlushed) await dropFromMemtables(engine, due, rank);
     return drops.length;
   } finally {
     snapshot.close();
@@ -108,11 +110,38 @@ export async function dropKeyRanges(
 }
 
 /**
+ * Flushes the memtables without the key ranges, because they do not fit on the disk whole. The ranges must have been
+ * dropped from the runs up to `rank`. Throws a `Refusal` if some of their entries remain.
+ */
+async function dropFromMemtables(engine: Engine, drops: readonly KeyRangeDropRequest[], rank: number): Promise<void> {
+  const { flusher, memtables, versionSet } = engine.parts;
+  const ranges = drops.reduce<KeyRange[]>((all, { range }) => unionWithRange(all, range), []);
+  const uncount = async (held: RefCountedMemtable): Promise<(() => void) | undefined> => {
+    const changes = new Map<number, number>();
+    const newer = [memtables.active, ...memtables.frozen].filter((other) => other !== held);
+    for (const range of ranges) {
+      const cursor = new BoundedCursor(new MemtableCursor(held.memtable), range, []);
+      const live = await valuesOf(engine, cursor, range, () => engine.pause());
+      for (const key of keysOf(live))
+        if (!isInMemtables(key, newer, engine.parts)) countDown(changes, readBucketFromKeyPrefix(key, 0));
+    }
+    if (!drops.every((drop) => drop.isDue())) return undefined;
+    adjustKeyCounts(changes, 1, engine.parts);
+    return () => adjustKeyCounts(changes, -1, engine.parts);
+  };
+  const hasNewTables = versionSet.current.runs.some((run) => run.rank > rank);
+  const areOmitted = !hasNewTables && (await flusher.flushWithout({ ranges, uncount }));
+  for (const range of ranges) forgetRange(engine, range);
+  if (!areOmitted || ranges.some((range) => hasUnflushed(engine, range)))
+    throw new Refusal('disk-full', 'not enough disk space to drop the unflushed part of a key range');
+}
+
+/**
  * Drops the key range from the sorted runs with a sequence number of at most `rank`. Newer runs are unchanged.
  * `values` must come from a snapshot taken when the drop began.
  */
 async function dropFromTables(engine: Engine, values: LiveKeys, range: KeyRange, rank: number): Promise<void> {
-  const { manifest, versionSet, memtables, records, dropping } = engine.parts;
+  const { manifest, versionSet, dropping } = engine.parts;
   let countChanges: ReadonlyMap<number, number> = new Map();
   try {
     await manifest.append(() => {
@@ -136,8 +165,12 @@ async function dropFromTables(engine: Engine, values: LiveKeys, range: KeyRange,
     throw error;
   }
   dropping.end();
-  memtables.releaseLastFlushed();
-  records.clear();
+  forgetRange(engine, range);
+}
+
+function forgetRange(engine: Engine, range: KeyRange): void {
+  engine.parts.memtables.releaseLastFlushed();
+  engine.parts.records.clear();
   engine.parts.slotCounts.forgetRange(range);
   engine.parts.deletedRanges.clear();
   engine.flushMarks.onRangeReplaced(range);
@@ -147,8 +180,11 @@ async function dropFromTables(engine: Engine, values: LiveKeys, range: KeyRange,
  * Whether any key in the range may have been written since the drop began. Usually none has, and the caller can then
  * skip checking each key for a newer version.
  */
-function mayHaveNewer({ parts: { memtables, versionSet } }: Engine, range: KeyRange, rank: number): boolean {
-  if (versionSet.current.runs.some((run) => run.rank > rank)) return true;
+function mayHaveNewer(engine: Engine, range: KeyRange, rank: number): boolean {
+  return engine.parts.versionSet.current.runs.some((run) => run.rank > rank) || hasUnflushed(engine, range);
+}
+
+function hasUnflushed({ parts: { memtables } }: Engine, range: KeyRange): boolean {
   return [memtables.active, ...memtables.frozen].some(({ memtable }) => {
     const cursor = new BoundedCursor(new MemtableCursor(memtable), range, []);
     return cursor.seek(range.from, 0, range.from.length) === CURSOR_AT_ENTRY;
@@ -159,14 +195,19 @@ function mayHaveNewer({ parts: { memtables, versionSet } }: Engine, range: KeyRa
  * Returns the change in each database's count of live keys when the given keys are dropped. A key that was written
  * again since the drop began still exists afterwards, so it does not reduce the count.
  */
-function withoutNewer({ keys }: LiveKeys, engine: Engine, rank: number): ReadonlyMap<number, number> {
+function withoutNewer(values: LiveKeys, engine: Engine, rank: number): ReadonlyMap<number, number> {
   const changes = new Map<number, number>();
+  for (const key of keysOf(values))
+    if (!hasNewerVersion(key, engine.parts, rank)) countDown(changes, readBucketFromKeyPrefix(key, 0));
+  return changes;
+}
+
+function* keysOf({ keys }: LiveKeys): Generator<Uint8Array> {
   for (let at = 0; at < keys.end; ) {
     const key = keys.bytes.subarray(at + 4, at + 4 + readU32(keys.bytes, at));
-    if (!hasNewerVersion(key, engine.parts, rank)) countDown(changes, readBucketFromKeyPrefix(key, 0));
+    yield key;
     at += 4 + key.length;
   }
-  return changes;
 }
 
 function countDown(changes: Map<number, number>, bucket: number): void {

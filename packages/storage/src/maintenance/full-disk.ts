@@ -1,9 +1,9 @@
 /**
  * Handles a full disk: writes are rejected, reads and deletes continue, and the engine recovers automatically.
  *
- * The engine sets disk space aside in a reserve file. When the disk fills up, that file is deleted immediately, to make
- * space for in-flight writes, deletes and compactions. Writes resume when the free space is enough to recreate the file
- * and still leave a margin.
+ * The engine sets disk space aside in a reserve file. When the disk fills up, that space is released immediately, to
+ * make space for in-flight writes, deletes and compactions. Writes resume when the free space is enough to recreate the
+ * file and still leave a margin.
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
@@ -105,6 +105,7 @@ export class FullDiskHandler {
     if (this.#closed) return;
     if (!hasRoom) {
       this.#retry();
+      this.#reserve.restoreLastPart();
       this.#hooks.makeRoom();
       return;
     }

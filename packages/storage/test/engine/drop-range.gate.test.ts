@@ -86,6 +86,28 @@ for (let seed = 1; seed <= 12; seed += 1) {
   });
 }
 
+for (let seed = 1; seed <= 6; seed += 1) {
+  test(`a range is dropped even if the memtable does not fit on the disk (seed ${seed})`, async () => {
+    const run = new Run(seed);
+    const { world } = run;
+    const options = { ...TINY, memtableBytes: 1024 * 1024, logBytes: 1024 * 1024, reserveBytes: 0, codec: 0 } as const;
+    const engine = await world.open(options);
+    await run.write(engine, 300);
+    await world.scheduler.settle(engine.flush());
+    await run.write(engine, 10);
+    for (let n = 0; n < 300; n += 1) run.one(engine, 1, run.random.below(150));
+    engine.commitNow();
+    world.disk.capacityBytes = world.disk.usedBytes() + 5000;
+    await world.scheduler.settle(engine.flush());
+    assert.ok(engine.isFull && engine.parts.memtables.frozen.length > 0);
+    assert.equal(await world.scheduler.settle(engine.dropRanges([{ range: BUCKET_1, isDue: () => true }])), 1);
+    run.drop(1);
+    run.check(engine, 'dropped');
+    world.restart('dropped');
+    run.check(await world.open(options), 'after a start');
+  });
+}
+
 test('a write that arrives while its range is being dropped is kept', async () => {
   const run = new Run(98);
   const { world } = run;

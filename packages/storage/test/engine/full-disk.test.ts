@@ -16,6 +16,8 @@ const OPTIONS = {
   tierRuns: 2,
 } as const;
 
+const LAST_PART_BYTES = OPTIONS.reserveBytes / 2;
+
 /** Writes until the disk is full. Returns how many values were acknowledged. */
 async function fill(world: World, engine: Engine): Promise<number> {
   const random = new SimRandom('values');
@@ -89,26 +91,36 @@ test('the emergency space reserve is not reallocated while free disk space is on
   world.disk.capacityBytes = world.disk.usedBytes() + OPTIONS.reserveBytes * 1.5;
   for (let ms = 0; ms < 5000; ms += 10) {
     await world.scheduler.runFor(10);
-    assert.equal(reserve(), 0);
+    assert.equal(reserve(), LAST_PART_BYTES);
   }
   assert.ok(engine.isFull);
   world.disk.capacityBytes = Number.POSITIVE_INFINITY;
   await world.scheduler.runFor(2500);
-  assert.equal(reserve(), OPTIONS.reserveBytes);
+  assert.equal(reserve(), OPTIONS.reserveBytes + LAST_PART_BYTES);
   assert.ok(!engine.isFull);
 });
 
-test('if the disk fills up while the reserve file is being recreated, the file is deleted at once', async () => {
+test('if the disk fills up while the reserve file is being recreated, its space is released at once', async () => {
   const { world, engine } = await filled();
   const reserve = (): number => world.disk.inspect().find(({ path }) => path === 'reserve')?.sizeBytes ?? 0;
   world.disk.faults.set({ laterMs: [50, 50] });
   world.disk.capacityBytes = Number.POSITIVE_INFINITY;
-  for (let ms = 0; reserve() === 0 && ms < 3000; ms += 1) await world.scheduler.runFor(1);
-  assert.ok(reserve() > 0 && engine.isFull);
+  for (let ms = 0; reserve() === LAST_PART_BYTES && ms < 3000; ms += 1) await world.scheduler.runFor(1);
+  assert.ok(reserve() > LAST_PART_BYTES && engine.isFull);
   world.disk.capacityBytes = world.disk.usedBytes();
   put(engine, keyOf('key 1'), recordOf(50_000));
   engine.commitNow();
   assert.equal(readValue(engine, 'key 1'), undefined);
   assert.equal(engine.durableBatch, engine.openBatch - 1);
-  assert.equal(reserve(), 0);
+  assert.equal(reserve(), LAST_PART_BYTES);
+});
+
+test('an engine whose reserve has been used up opens again and again', async () => {
+  const { world } = await filled();
+  for (let round = 0; round < 10; round += 1) {
+    await world.scheduler.runFor(1500);
+    world.disk.capacityBytes = world.disk.usedBytes();
+    world.restart('dropped', String(round));
+    assert.equal(readValue(await world.open(OPTIONS), 'key 1')?.split(':')[0], '1');
+  }
 });
