@@ -61,7 +61,14 @@ import {
   type PersistedPartitionState,
   type LogRangeWithoutPartitionWrites,
 } from './replication/persisted-state.ts';
-import type { RequestId, Hint, ReplyWithRequestId, SavedReply, Message } from './replication/messages.ts';
+import {
+  type RequestId,
+  type Hint,
+  type ReplyWithRequestId,
+  type SavedReply,
+  type Message,
+  NO_ROOM_FLAG,
+} from './replication/messages.ts';
 import {
   type ReplicationNoticeToLocalNode,
   piggybackedAckToAckMessage,
@@ -228,7 +235,7 @@ export class Leadership {
   /**
    * Whether this node's replica of the partition is complete and is a voting replica. A non-voting replica does not
    * qualify, because writes commit without waiting for it and it may be stale. Neither does a replica that a full copy
-   * is overwriting, because it may have only a part of a collection.
+   * is overwriting, because it may have only a part of a collection, nor one that is suspended for lack of disk space.
    */
   hasCompleteReplica(partition: number): boolean {
     const replica = this.#context.replicas.get(partition);
@@ -236,7 +243,13 @@ export class Leadership {
     const { copy, role } = replica;
     const isOverwritten = role.kind === 'follower' && role.copying !== undefined && role.copying.staged === undefined;
     if (isOverwritten) return this.#context.flaws.answersBetweenPieces;
+    if (this.#isSuspended(replica)) return false;
     return copy.state === 'whole' || copy.state === 'old';
+  }
+
+  #isSuspended({ role }: Replica): boolean {
+    const context = this.#context;
+    return role.kind === 'follower' && role.copying !== undefined && context.hasCondition(context.node, NO_ROOM_FLAG);
   }
 
   /** Whether a local replica has received part of a full copy, which it will apply only once the copy is complete. */
@@ -317,14 +330,15 @@ export class Leadership {
 
   /**
    * The timestamp below which all replicas on this node may garbage-collect tombstones. It is 0 while any of those
-   * replicas is incomplete, and infinite if the node has no replicas.
+   * replicas is incomplete, and infinite if the node has no replicas. An incomplete replica that waits for disk space
+   * does not count: it serves no reads, and the tombstones may be what does not fit.
    */
   get lowestHorizon(): number {
-    const store = [...this.#context.replicas.values()].map(({ copy }) => copy);
-    return store.reduce(
-      (min, copy) => Math.min(min, copy.state === 'whole' ? tombstonePurgeHorizonOf(copy) : 0),
-      Infinity,
-    );
+    const horizonOf = (replica: Replica): number => {
+      if (replica.copy.state === 'whole') return tombstonePurgeHorizonOf(replica.copy);
+      return replica.copy.state === 'behind' && this.#isSuspended(replica) ? Infinity : 0;
+    };
+    return [...this.#context.replicas.values()].reduce((min, replica) => Math.min(min, horizonOf(replica)), Infinity);
   }
 
   durable(batch: number, nowMs: number): void {

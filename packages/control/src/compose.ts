@@ -7,6 +7,7 @@ import type { RingEntry } from '@torc/node/ring-entry';
 import type { RingParts } from '@torc/ring/ring-parts';
 import { HeatBalancer } from './balancing/heat-balancer.ts';
 import { DatabaseSurvey } from './databases/database-survey.ts';
+import { estimateReplicaBytes } from './databases/replica-size-estimate.ts';
 import { ShardingLayoutChangeDriver } from './layout/change-driver.ts';
 import { CollectionPageRelocator } from './layout/collection-page-relocator.ts';
 import { ShardingLayoutSwitchParticipant } from './layout/switch-participant.ts';
@@ -30,6 +31,7 @@ function composeMember(opened: OpenedMember, options: JoinRingOptions): RingMemb
   const mover = moverOf(opened, { ring, peers, changes, gossip, leaders }, options);
   const formatUpgraders = beginFormatUpgrades({ clock, probe, ring, peers, changes, gossip, mover }, opened.parts);
   const { databases, layouts, relocation } = layoutPartsOf(opened, { ring, peers, changes, leaders, router });
+  leaders.recovery.fullDisk.estimateBytes = () => estimateReplicaBytes({ engine, ring, databases, leaders });
   const heat = new HeatBalancer({
     clock,
     disk,

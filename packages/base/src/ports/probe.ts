@@ -27,6 +27,7 @@ export const PLANTED_BUGS = [
   'log-dropped-before-table-is-named',
   'damage-cut-as-tail',
   'full-disk-batch-kept-in-memory',
+  'full-follower-takes-appends',
   'replaced-records-not-restored',
   'plain-counter-clock',
   'table-directory-not-synced',

@@ -165,6 +165,19 @@ describe('a ring with leaders', () => {
     assert.match(problems[1] ?? '', /^n2 is behind its leader n1 in 7 partitions/);
     assert.match(problems[2] ?? '', /^n3 is not responding/);
   });
+
+  test('torc status blames a full disk for a lagging follower and for partitions without a leader', () => {
+    const ring = ledRing('n1', 1, { leaderless: 5, behind: { n3: 9 } });
+    const problems = ringProblems(
+      viewOf(ring, [
+        ['n2', statusOf(ringOf())],
+        ['n3', statusOf(ringOf(), { isDiskFull: true })],
+      ]),
+    );
+    assert.equal(problems.length, 2);
+    assert.match(problems[0] ?? '', /^n1 has no leader for 5 partitions: .* free some on n3$/);
+    assert.match(problems[1] ?? '', /^n3 has a full disk and is missing writes.* catches up by itself/);
+  });
 });
 
 describe('torc status', () => {

@@ -17,7 +17,7 @@
 import type { ReasonNotToLead, ReplicationProtocolContext } from '../replication/protocol-context.ts';
 import type { Leader } from '../replication/leader/leader.ts';
 import type { LeaderState } from '../replication/leader/leader-state.ts';
-import { DISK_FULL_FLAG, NODE_STOPPING_FLAG } from '../replication/messages.ts';
+import { NODE_STOPPING_FLAG } from '../replication/messages.ts';
 import type { OutgoingStream } from '../replication/leader/outgoing-stream.ts';
 import type { Replica } from '../replication/replica.ts';
 
@@ -127,7 +127,7 @@ export class HandOverScheduler {
       if (role.kind === 'leader' && this.#successors(role.state).length > 0) return false;
       const successor = this.#transferred.get(replica);
       if (role.kind !== 'leaderless' || successor === undefined) continue;
-      if (this.#leader.streamTo(successor) !== undefined && !this.#hasCondition(successor, NODE_STOPPING_FLAG))
+      if (this.#leader.streamTo(successor) !== undefined && !this.#context.hasCondition(successor, NODE_STOPPING_FLAG))
         return false;
     }
     return true;
@@ -180,7 +180,8 @@ export class HandOverScheduler {
   #quota(led: readonly LeaderState[]): number {
     const { hasClients, node, nowMs, replicas, timeouts } = this.#context;
     if (!hasClients()) return Number.POSITIVE_INFINITY;
-    if (!this.#hasCondition(node, NODE_STOPPING_FLAG)) return Math.max(Math.floor(replicas.size * RETURNED_SHARE), 1);
+    if (!this.#context.hasCondition(node, NODE_STOPPING_FLAG))
+      return Math.max(Math.floor(replicas.size * RETURNED_SHARE), 1);
     const { sinceMs, ledCount } = (this.#stop ??= { sinceMs: nowMs, ledCount: led.length });
     const keptCount = led.filter((state) => !this.#attempts.has(state) && state.successor === undefined).length;
     // Slow transfers must start sooner, because the shutdown does not wait longer for them.
@@ -198,7 +199,7 @@ export class HandOverScheduler {
     // respond, so cancel it if there was no eligible successor at all.
     if (successors.length === 0) this.#triedMs.delete(state);
     if (successor === undefined) return;
-    if (this.#hasCondition(node, NODE_STOPPING_FLAG)) this.#transferred.set(state.replica, successor.to);
+    if (this.#context.hasCondition(node, NODE_STOPPING_FLAG)) this.#transferred.set(state.replica, successor.to);
     this.#leader.handOver(state, successor.to);
   }
 
@@ -217,7 +218,7 @@ export class HandOverScheduler {
     if (!state.serves || state.successor !== undefined) return 'later';
     const triedMs = this.#triedMs.get(state);
     const retry = triedMs === undefined || nowMs - triedMs >= RETRY_DELAY_MS ? 'now' : 'later';
-    if (this.#hasCondition(node, NODE_STOPPING_FLAG)) return isDamaged(state.partition) ? 'now' : 'gradually';
+    if (this.#context.hasCondition(node, NODE_STOPPING_FLAG)) return isDamaged(state.partition) ? 'now' : 'gradually';
     if (this.#mustHandOver(state)) return retry;
     const colocationNode = this.#chosenLeaderOf(state);
     if (this.#penaltyOf(stream.to) < this.#penaltyOf(node) || stream.to === colocationNode) return retry;
@@ -244,7 +245,11 @@ export class HandOverScheduler {
 
   #mustHandOver(state: LeaderState): boolean {
     const { isDamaged, node } = this.#context;
-    return this.#hasCondition(node, NODE_STOPPING_FLAG) || isDamaged(state.partition) || !this.#isSuitable(state, node);
+    return (
+      this.#context.hasCondition(node, NODE_STOPPING_FLAG) ||
+      isDamaged(state.partition) ||
+      !this.#isSuitable(state, node)
+    );
   }
 
   /** Returns the caught-up followers that should lead instead of this node, best first. */
@@ -255,11 +260,11 @@ export class HandOverScheduler {
     const rank = (other: number): number =>
       this.#penaltyOf(other) + (other === colocationNode && other !== node ? -1 : replica.rank(other));
     if (!this.#mustHandOver(state) && rank(node) === 0 && (colocationNode ?? node) === node) return [];
-    const staying = (group?.followers ?? []).filter(({ to }) => !this.#hasCondition(to, NODE_STOPPING_FLAG));
+    const staying = (group?.followers ?? []).filter(({ to }) => !this.#context.hasCondition(to, NODE_STOPPING_FLAG));
     staying.sort((a, b) => rank(a.to) - rank(b.to));
     const suited = staying.filter(({ to }) => this.#isSuitable(state, to));
     if (!this.#mustHandOver(state)) return suited.filter(({ to }) => rank(to) < rank(node)).slice(0, 1);
-    return suited.length === 0 && (this.#hasCondition(node, NODE_STOPPING_FLAG) || isDamaged(partition))
+    return suited.length === 0 && (this.#context.hasCondition(node, NODE_STOPPING_FLAG) || isDamaged(partition))
       ? staying
       : suited;
   }
@@ -279,15 +284,9 @@ export class HandOverScheduler {
    * and has free space, only those replicas are suitable. Without such a majority no write can commit. A replica with a
    * full disk is then preferred, because as leader it rejects writes before executing them.
    */
-  #isSuitable({ group, replica }: LeaderState, candidate: number): boolean {
-    const { conditions, node } = this.#context;
-    if (conditions.size === 0) return true;
-    const caughtUp = [node, ...(group?.followers ?? []).map(({ to }) => to)];
-    const withRoom = caughtUp.filter((one) => !this.#hasCondition(one, DISK_FULL_FLAG));
-    return withRoom.includes(candidate) === withRoom.length >= replica.majority;
-  }
-
-  #hasCondition(node: number, condition: number): boolean {
-    return ((this.#context.conditions.get(node) ?? 0) & condition) !== 0;
+  #isSuitable(state: LeaderState, candidate: number): boolean {
+    if (this.#context.conditions.size === 0) return true;
+    const withRoom = this.#context.replicasWithRoom(state);
+    return withRoom.includes(candidate) === withRoom.length >= state.replica.majority;
   }
 }

@@ -111,8 +111,8 @@ export interface SstableTransferHost {
   suit(follower: number): boolean;
   send(order: SstableTransferRequest): SstableTransfer;
   /**
-   * Whether SSTables are being installed in the local replica. The replica must accept no other writes during that
-   * time.
+   * Whether SSTables are being installed in the local replica, or its records deleted. The replica must accept no other
+   * writes during that time.
    */
   isInstalling(partition: number): boolean;
 }

@@ -196,6 +196,10 @@ export interface Append {
 /** Bit flags that a node reports as its `condition`. Each is a reason why the node should not lead. */
 export const DISK_FULL_FLAG = 1;
 export const NODE_STOPPING_FLAG = 2;
+/** The node takes records only where a partition needs it (`catch-up/follower-suspension.ts`). */
+export const NO_ROOM_FLAG = 4;
+/** The node asks its leaders for permission to delete its suspended replicas. */
+export const WANTS_REBUILD_FLAG = 8;
 
 export interface Ack {
   readonly type: 'ack';
@@ -217,7 +221,7 @@ export interface Ack {
     readonly inventory: ReplicaStateForNewLeader;
   }[];
   readonly offers: readonly FollowerRecordsToMerge[];
-  /** The sender's `DISK_FULL_FLAG` and `NODE_STOPPING_FLAG` bits. */
+  /** The sender's bit flags, such as `DISK_FULL_FLAG`. */
   readonly condition: number;
 }
 

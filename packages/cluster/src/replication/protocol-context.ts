@@ -16,6 +16,8 @@ import { TombstonePurgeHorizon } from './tombstone-purge-horizon.ts';
 import { IncomingStream } from './follower/incoming-stream.ts';
 import { REPLICATION_LIMITS } from './codec/limits.ts';
 import { type PersistedReplicationStreamState, stateAfterLeavingReplicationStream } from './persisted-state.ts';
+import type { LeaderState } from './leader/leader-state.ts';
+import { DISK_FULL_FLAG } from './messages.ts';
 import { Outbox } from './outbox.ts';
 import { AdaptiveTimeout } from './adaptive-timeout.ts';
 import type { ReplicaConfiguration, Replica } from './replica.ts';
@@ -213,6 +215,8 @@ export class ReplicationProtocolContext {
    * partitions.
    */
   mayNeedHandOver = false;
+  /** Whether a follower may have to be suspended or resumed. While this is false, timer ticks do not check that. */
+  mayNeedSuspension = false;
   /**
    * After startup, this node grants no vote before this time. Leases are not persisted, so the node must wait until any
    * lease that it granted before the restart has expired (I5).
@@ -267,6 +271,16 @@ export class ReplicationProtocolContext {
   replicasOf(partition: number): number[] {
     const replicas = this.placements.get(partition)?.replicas ?? [];
     return replicas.filter(({ node }) => node !== this.node).map(({ node }) => node);
+  }
+
+  hasCondition(node: number, flag: number): boolean {
+    return ((this.conditions.get(node) ?? 0) & flag) !== 0;
+  }
+
+  /** Those of the leader and its caught-up followers whose disks are not full. */
+  replicasWithRoom({ group }: LeaderState): number[] {
+    const caughtUp = [this.node, ...(group?.followers ?? []).map(({ to }) => to)];
+    return caughtUp.filter((node) => !this.hasCondition(node, DISK_FULL_FLAG));
   }
 
   /** The election timeout. It doubles after each failed election, since the other nodes may be slow. */

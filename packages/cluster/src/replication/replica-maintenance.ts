@@ -50,12 +50,17 @@ export class ReplicaMaintenance {
     return this.#context.replicas.get(partition)?.copy.state === 'whole';
   }
 
+  get areAllWhole(): boolean {
+    return [...this.#context.replicas.values()].every(({ copy }) => copy.state === 'whole');
+  }
+
   /** Records a node's `Ack.condition`. A change of this node's own condition is reported to its leaders at once. */
   setCondition(node: number, condition: number): void {
     const { conditions } = this.#context;
     if ((conditions.get(node) ?? 0) === condition) return;
     if (condition === 0) conditions.delete(node);
     else conditions.set(node, condition);
+    this.#context.mayNeedSuspension = true;
     this.#onCondition();
     if (node === this.#context.node) this.#follower.acknowledgeAgain();
   }

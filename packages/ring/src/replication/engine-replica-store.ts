@@ -109,6 +109,8 @@ export class EngineReplicaStore implements ReplicaStore {
   #state: ReplicationState;
   #hints: HintRecords;
   #archive: UncommittedKeyArchive;
+  /** The incomplete replicas whose records are being deleted to free space. */
+  readonly #clearing = new Set<number>();
   #lastNeededBatch = 0;
   /** The number of log batches that the engine had rolled back when the replication state was last read from disk. */
   #refusedBatches = 0;
@@ -138,9 +140,14 @@ export class EngineReplicaStore implements ReplicaStore {
     this.#bookmarks = new LogPositionBookmarks(parts, new ReplicationStateRecords(engine, this.#putter));
     parts.recordStore.running.onCut = () => this.#state.beforeLocalWrite();
     this.dropped = new DroppedPartitions(parts, {
-      isDropped: (partition) => this.#state.isDropped(partition),
+      isDropped: (partition) =>
+        this.#state.isDropped(partition) ||
+        (this.#clearing.has(partition) && this.#state.found(partition)?.copy.state === 'behind'),
       expectsMore: () => partitions().hasDepartingReplicas(parts.identity.actor),
-      onDeleted: (partition) => this.#state.forget(partition),
+      onDeleted: (partition) => {
+        this.#clearing.delete(partition);
+        this.#state.forget(partition);
+      },
     });
     [this.#state, this.#hints, this.#archive] = this.#read();
     this.#dropAll();
@@ -259,6 +266,7 @@ export class EngineReplicaStore implements ReplicaStore {
    */
   onRangesChanged(): void {
     this.dropped.clear();
+    this.#clearing.clear();
     this.#dropAll();
   }
 
@@ -367,6 +375,20 @@ export class EngineReplicaStore implements ReplicaStore {
   /** Whether the partition was dropped and its records are still being deleted. */
   isDropping(partition: number): boolean {
     return this.dropped.has(partition);
+  }
+
+  /** Deletes the records of replicas that are durably marked as incomplete. They must take no records meanwhile. */
+  clear(partitions: readonly number[]): void {
+    for (const partition of partitions) {
+      this.#clearing.add(partition);
+      this.dropped.add(partition, this.#partitions().rangesOf(partition));
+    }
+    this.dropped.expedite();
+  }
+
+  /** Whether the records of the partition, or by default of any partition, are being deleted by `clear`. */
+  isClearing(partition?: number): boolean {
+    return partition === undefined ? this.#clearing.size > 0 : this.#clearing.has(partition);
   }
 
   /** Starts any postponed deletions. Call it when waiting for `isDropping` to become false. */

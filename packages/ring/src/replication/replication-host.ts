@@ -201,7 +201,8 @@ export class ReplicationHost {
     const leadership = (): Leadership | undefined => this.#active();
     const mayLoseRecords = (one: number): boolean => this.recovery.damage.has(one) || this.store.isDropping(one);
     this.antiEntropy = new AntiEntropy({ node, peers, random, partitions, leadership, mayLoseRecords, wake });
-    this.transfers = new SstableTransfers({ node, peers, partitions, leadership, mayLoseRecords, wake });
+    const { store } = this;
+    this.transfers = new SstableTransfers({ node, peers, partitions, leadership, mayLoseRecords, store, wake });
     this.#protocol = this.#createProtocol();
     ring.onChange(() => this.wake());
     recoveryStatus.onDoubt(() => this.#restart());

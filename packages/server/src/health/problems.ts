@@ -1,5 +1,5 @@
 /** Derives the problems and warnings from the status of a ring or of a standalone node. */
-import { countWithNounText, durationText } from '@torc/base/quantity-text';
+import { countWithNounText, durationText, listText } from '@torc/base/quantity-text';
 import { AskError } from '../net/ask-server.ts';
 import type { NodeStatus } from '../status.ts';
 import {
@@ -16,7 +16,7 @@ import { contentionWarnings, type PrefixFilter } from './contended-keys.ts';
 import { inDoubtProblems } from './cross-slot-summary.ts';
 import { crossSlotWarnings, shardingLayoutChangeProblems, databaseSizeProblems } from './database-text.ts';
 import { differingFlagWarnings } from './differing-flags.ts';
-import { diskSpaceWarnings, fullDiskRemedy } from './disk-space-text.ts';
+import { diskSpaceWarnings, fullDiskAdvice, fullDiskRemedy } from './disk-space-text.ts';
 import { domainOutages, domainOutageText } from './failure-domains.ts';
 import { falseRingProblems, joinedTopologyWarnings, otherStoreProblem } from './false-rings.ts';
 import { pendingSettingsProblems } from './pending-settings.ts';
@@ -54,10 +54,7 @@ export function ringProblems(view: ClusterView): string[] {
       problems.push(
         `${node} responds to clients, but ${ring.node} considers it down: its peer port is unreachable, or it has only just started`,
       );
-    problems.push(...standingProblems(node, answer.ring));
-    if (fillingSeats > 0)
-      problems.push(`${node} is rebuilding ${fillingSeats} replicas: wait until it has copied them from their leaders`);
-    if (answer.engine.isDiskFull) problems.push(`${node} has a full disk: ${fullDiskRemedy(answer)}`);
+    problems.push(...standingProblems(node, answer.ring), ...replicaProblems(node, answer, fillingSeats, view));
     if (answer.engine.damagedRanges > 0)
       problems.push(
         `${node} has damaged key ranges, which are rebuilt from other replicas: if this persists, stop it and run torc fsck`,
@@ -66,7 +63,7 @@ export function ringProblems(view: ClusterView): string[] {
       problems.push(
         `${node} is at topology epoch ${answer.ring.epoch}, but ${ring.node} is at ${ring.epoch}: wait for the change to propagate`,
       );
-    problems.push(...leaderProblems(node, answer.ring.leaders, ring), ...certificateProblems(node, answer));
+    problems.push(...leaderProblems(node, answer.ring.leaders, view), ...certificateProblems(node, answer));
     problems.push(
       ...syncProblems(node, answer),
       ...databaseSizeProblems(node, answer),
@@ -134,6 +131,19 @@ function nodeWarnings(node: string, status: NodeStatus): string[] {
   ];
 }
 
+function replicaProblems(node: string, status: NodeStatus, rebuildingCount: number, view: ClusterView): string[] {
+  if (status.engine.isDiskFull) return [fullMemberProblem(node, status, view)];
+  if (rebuildingCount === 0) return [];
+  return [`${node} is rebuilding ${rebuildingCount} replicas: wait until it has copied them from their leaders`];
+}
+
+function fullMemberProblem(node: string, status: NodeStatus, { answers }: ClusterView): string {
+  const isBehind = [...answers.values()].some((one) => !(one instanceof AskError) && one.ring?.leaders?.behind[node]);
+  if (!isBehind) return `${node} has a full disk: ${fullDiskRemedy(status)}`;
+  const advice = status.space === undefined ? '' : `; ${fullDiskAdvice(status.space, true)}`;
+  return `${node} has a full disk and is missing writes, so the ring may not survive another failure: delete keys or give it more space, and it catches up by itself once its replicas fit${advice}`;
+}
+
 function standingProblems(node: string, { standing }: ReportedRingStatus): string[] {
   if (standing === 'new') return [`${node} is not voting in elections yet: it is waiting to connect to its peers`];
   if (standing !== 'suspect') return [];
@@ -158,16 +168,25 @@ function syncWarnings(node: string, { engine: { slowSyncs } }: NodeStatus): stri
 function leaderProblems(
   node: string,
   leaders: ReportedRingStatus['leaders'],
-  { members }: ReportedRingStatus,
+  { answers, ring: { members } }: ClusterView,
 ): string[] {
   if (leaders === undefined) return [];
+  const full = [...answers]
+    .filter(([, one]) => !(one instanceof AskError) && one.engine.isDiskFull)
+    .map(([name]) => name);
   const { behind, differing = {}, leaderless } = leaders;
-  // List lagging followers only if they are up. A member that is down is already reported as a separate problem.
-  const late = Object.entries(behind).filter(([name]) => members.some((member) => member.node === name && member.isUp));
+  // A member that is down or full is already reported as a separate problem.
+  const isLate = (name: string): boolean =>
+    members.some(({ node, isUp }) => node === name && isUp && !full.includes(name));
+  const late = Object.entries(behind).filter(([name]) => isLate(name));
+  const remedy =
+    full.length === 0
+      ? 'if all have been up for a minute, run torc recover'
+      : `a replica needs disk space to vote, so free some on ${listText(full)}`;
   return [
     ...(leaderless > 0
       ? [
-          `${node} has no leader for ${leaderless} partitions: an election needs a majority of their replicas to be up; if all have been up for a minute, run torc recover`,
+          `${node} has no leader for ${leaderless} partitions: an election needs a majority of their replicas to be up; ${remedy}`,
         ]
       : []),
     ...late.map(

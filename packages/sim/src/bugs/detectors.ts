@@ -110,6 +110,15 @@ const defaultsRun: BugDetector = {
   },
 };
 
+const smallDiskRun: BugDetector = {
+  name: 'ring run: full disks recover',
+  cost: 20,
+  async run(seed, planted) {
+    const options = { seed, operations: 80, faults: 0, pace: 'dense', dcs: 1, hasCollections: false } as const;
+    return (await new ClusterRun({ ...options, hasSmallDisks: true, planted }).run()).violations;
+  },
+};
+
 /** Checks that subscribers hear only of committed writes. Other violations are side effects of the planted bugs. */
 const publishingRun: BugDetector = {
   name: 'pub/sub run: messages follow commits',
@@ -357,6 +366,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'log-dropped-before-table-is-named': nodeRun,
   'damage-cut-as-tail': flips,
   'full-disk-batch-kept-in-memory': nodeRun,
+  'full-follower-takes-appends': smallDiskRun,
   'replaced-records-not-restored': nodeRun,
   'plain-counter-clock': model({ plainCounters: true }),
   'table-directory-not-synced': nodeRun,

@@ -16,6 +16,8 @@ export const SECOND_TRANSACTION_DB = 9;
 export const FLUSHED_DB = 10;
 /** The second database of key groups. */
 export const KEY_GROUP_DB = 11;
+/** The database that fills small disks. */
+export const BALLAST_DB = 12;
 
 /** Returns the number of the eviction workload's cache database. The next number is its database without a policy. */
 export function cacheDatabaseOf({ otherCopies }: { readonly otherCopies?: number }): number {

@@ -39,6 +39,7 @@ import { type ClientPlan, type ClusterPlan, leaderLevelOf } from './plan.ts';
 import { RangeWorkload } from './range-workload.ts';
 import { checkScan, type ScanResult } from './scans.ts';
 import type { SimMember } from './sim-member.ts';
+import { SmallDiskWorkload } from './small-disk-workload.ts';
 import {
   checkCounterIncrementHistory,
   checkKeyCallsAreLinearizable,
@@ -105,6 +106,7 @@ export class ClusterRun {
   readonly #watches: WatchWorkload | undefined;
   readonly #ranges: RangeWorkload | undefined;
   readonly #feeds: FeedWorkload | undefined;
+  readonly #smallDisks: SmallDiskWorkload | undefined;
   readonly #overloads: OverloadEpisodes | undefined;
   readonly #violations: string[] = [];
   readonly #scans: ScanResult[] = [];
@@ -151,6 +153,7 @@ export class ClusterRun {
     this.#overloads = hasOverload ? this.#createOverloads() : undefined;
     this.#settings = new SettingChanges(this.#world, random.fork('settings'), this.#eviction);
     this.#faults = this.#createFaultInjector();
+    this.#smallDisks = this.#createSmallDisks();
     this.log = new CallLog(this.#world);
     this.#finalFaults = new FinalFaults(this.#world, (targets, isOver) => this.#runEpisodeClients(targets, isOver));
     this.#collections =
@@ -207,11 +210,20 @@ export class ClusterRun {
       world: this.#world,
       overloads: this.#overloads,
       settings: this.#settings,
-      isUnreliable: this.#plan.shape.isCruel === true,
+      isUnreliable: this.#plan.shape.isCruel === true || this.#plan.workload.smallDisks !== undefined,
       runClients: (targets, isOver) => this.#runEpisodeClients(targets, isOver),
       reportViolation: (what) => this.#violations.push(what),
     };
     return new FaultInjector(host, this.#random.fork('fault runner'));
+  }
+
+  #createSmallDisks(): SmallDiskWorkload | undefined {
+    const { shape, workload } = this.#plan;
+    const isCalmSince = (sinceMs: number): boolean => shape.isCruel !== true && this.#faults.isQuietSince(sinceMs);
+    return (
+      workload.smallDisks &&
+      new SmallDiskWorkload(workload.smallDisks, this.#world, this.#random.fork('ballast'), isCalmSince)
+    );
   }
 
   #runEpisodeClients(targets: readonly SimMember[], isOver: () => boolean): Promise<unknown> {
@@ -255,6 +267,7 @@ export class ClusterRun {
       this.#transactions,
       this.#flushes,
       this.#feeds,
+      this.#smallDisks,
     ].flatMap((client) => client?.run() ?? []);
     if (this.#tracking !== undefined) {
       running.push(this.#tracking.run(plan.workload.tracking?.operations ?? 0, plan.workload.pace));
@@ -293,6 +306,7 @@ export class ClusterRun {
     this.#violations.push(...((await this.#flushes?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#collections?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#eviction?.checkFinalState()) ?? []));
+    this.#violations.push(...(this.#smallDisks?.checkFinalState() ?? []));
     this.#violations.push(...((await this.#overloads?.checkFinalState()) ?? []));
     this.#violations.push(...(await this.#settings.checkFinalState()));
     this.#violations.push(...this.#faults.losses.checkReports());
@@ -332,7 +346,7 @@ export class ClusterRun {
       this.#faults.operator.resumeAll();
       stopNodesWhosePeersAllLeft(world);
       await world.pass(LOOK_EVERY_MS);
-      left = convergenceProblems(world, keys);
+      left = [...(this.#smallDisks?.fullDiskProblems() ?? []), ...convergenceProblems(world, keys)];
       if (left.length === 0) break;
     }
     return left;

@@ -47,7 +47,7 @@ export interface FaultInjectorHost {
   readonly world: ClusterWorld;
   readonly overloads: OverloadEpisodes | undefined;
   readonly settings: SettingChanges;
-  /** Whether connections also break at random, so that no time limit holds. */
+  /** Whether connections also break at random, or disks fill up, so that no time limit holds. */
   readonly isUnreliable: boolean;
   runClients(targets: readonly SimMember[], isOver: () => boolean): Promise<unknown>;
   reportViolation(what: string): void;
@@ -114,7 +114,7 @@ export class FaultInjector {
     for (const { host } of members) network.powerOn(host);
     for (const member of members) {
       member.disk.armCrash(undefined);
-      member.disk.capacityBytes = Number.POSITIVE_INFINITY;
+      member.resizeDisk();
       member.disk.faults.heal();
       member.revive('process');
     }
@@ -125,6 +125,12 @@ export class FaultInjector {
   /** Whether the ring has been complete, and without any fault except overloads, since this time. */
   isCalmSince(sinceMs: number): boolean {
     return this.#ends.size === 0 && sinceMs >= this.#world.network.slowedUntilMs && this.#isUnchangedSince(sinceMs);
+  }
+
+  /** Whether no fault has been active, and no member has joined or left, since this time. */
+  isQuietSince(sinceMs: number): boolean {
+    const { changedAtMs, network } = this.#world;
+    return this.#ends.size === 0 && sinceMs >= Math.max(this.#disturbedAtMs, changedAtMs, network.slowedUntilMs);
   }
 
   /** Whether `reachable` holds the member to the promise about a single broken link. */
@@ -297,8 +303,8 @@ export class FaultInjector {
         member.disk.faults.set({ laterMs: [5, 80] });
         return this.#scheduleEnd(fault, () => member.disk.faults.set({ laterMs: [0, 0.2] }));
       case 'full-disk':
-        member.disk.capacityBytes = member.disk.usedBytes() + 200;
-        return this.#scheduleEnd(fault, () => void (member.disk.capacityBytes = Number.POSITIVE_INFINITY));
+        member.disk.capacityBytes = Math.min(member.disk.capacityBytes, member.disk.usedBytes() + 200);
+        return this.#scheduleEnd(fault, () => member.resizeDisk());
       case 'clock-jump':
         return member.clock.jumpWall(fault.ms);
       case 'stall':

@@ -30,6 +30,7 @@ import {
   PLAN_FORMAT,
   type RequestTimingPlan,
   type ClusterShapePlan,
+  type SmallDiskWorkloadPlan,
   type TransactionWorkloadPlan,
   type WorkloadPlan,
 } from './plan.ts';
@@ -73,6 +74,8 @@ export interface GeneratePlanOptions {
   readonly hasRanges?: boolean;
   /** Whether further clients follow change feeds. Default: false. */
   readonly hasFeeds?: boolean;
+  /** Whether some members have small disks, which a further client fills. Default: false. */
+  readonly hasSmallDisks?: boolean;
   /** Whether the layout of database 0 keeps changing. Default: false. */
   readonly changesLayout?: boolean;
   /** Whether the replication factor keeps changing. Default: false. */
@@ -184,6 +187,7 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
     ...generateClients(random, each, dcs, options),
     ...generateCollections(random.fork('collections'), each, options.hasCollections),
     ...generateOptionalWorkloads(random, each, options),
+    ...(options.hasSmallDisks === true && { smallDisks: generateSmallDisks(random.fork('sizes'), shape, lastsMs) }),
   };
   const count = options.faults ?? 14 + (name === 'trickle' ? rounds : Math.floor(lastsMs / MINUTE_MS));
   const takesDisks = options.takesDisks ?? random.fork('disks').chance(0.5);
@@ -193,9 +197,11 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
     fitted(fault, random, shape, { pace, burstMs, lastsMs, isLong: pace.everyMs > 5000 }),
   );
   const share = name === 'hours' ? 0.2 : random.fork('members').pick([0, 0.1, 0.2, 0.4]);
-  const changeCount = options.changes ?? Math.ceil(share * count);
+  // Small disks are below the free space that a member needs to receive a replica, so none may move.
+  const movesReplicas = options.hasSmallDisks !== true;
+  const changeCount = options.changes ?? (movesReplicas ? Math.ceil(share * count) : 0);
   faults.push(...generateMembershipChanges(random.fork('changes'), faults, changeCount, takesDisks));
-  if (options.changesReplicas === true)
+  if (options.changesReplicas === true && movesReplicas)
     faults.push(...generateReplicationChanges(random.fork('replicas'), faults, Math.ceil(count / 5), takesDisks));
   if (options.hasOverload === true)
     faults.push(...generateOverloads(random.fork('overloads'), faults, Math.ceil(count / FAULTS_PER_OVERLOAD)));
@@ -203,7 +209,7 @@ export function generatePlan(options: GeneratePlanOptions): ClusterPlan {
   const tombstoneGraceMs = random.fork('grace').pick([takesDisks ? 0 : -60 * MINUTE_MS, 0, 10_000, 60 * MINUTE_MS]);
   // The downtime after which a member's replicas move to other members. It is usually short enough for ordinary faults
   // to trigger moves.
-  const spareAfterMs = random.fork('spares').pick([1, 1, 1000, 5000, MINUTE_MS]);
+  const spareAfterMs = movesReplicas ? random.fork('spares').pick([1, 1, 1000, 5000, MINUTE_MS]) : 60 * MINUTE_MS;
   faults.sort((a, b) => a.atMs - b.atMs);
   // In half of the plans that have membership changes, start the cluster with too few partitions. This forces it to
   // split partitions.
@@ -241,6 +247,15 @@ function generateTransactions(random: SimRandom, each: number): TransactionWorkl
     keys,
     ...(secondDatabase && { secondDatabase }),
   };
+}
+
+/** One member always has a small disk. In some plans, a majority has. */
+function generateSmallDisks(random: SimRandom, { members }: ClusterShapePlan, lastsMs: number): SmallDiskWorkloadPlan {
+  const [first, share] = [random.below(members.length), random.pick([0, 0.3, 1])];
+  const diskBytes = members.map((_, at) =>
+    at === first || random.chance(share) ? 700_000 + random.below(700_000) : null,
+  );
+  return { diskBytes, isUnsharded: random.chance(0.5), lastsMs: Math.ceil(lastsMs) };
 }
 
 function generateOptionalWorkloads(

@@ -7,6 +7,7 @@ import type { Topology } from '@torc/cluster/topology/topology';
 import type { Bucket } from '@torc/node/bucket';
 import { firstTopology } from '@torc/ring/membership/first-topology';
 import {
+  BALLAST_DB,
   cacheDatabaseOf,
   FLUSHED_DB,
   KEY_GROUP_DB,
@@ -20,7 +21,7 @@ import type { ClusterPlan, ClusterShapePlan, WorkloadPlan } from './plan.ts';
 
 export function topologyOfPlan(
   { format, shape }: Pick<ClusterPlan, 'format' | 'shape'>,
-  { eviction, flushes, keyGroups, transactions }: Partial<WorkloadPlan> = {},
+  { eviction, flushes, keyGroups, smallDisks, transactions }: Partial<WorkloadPlan> = {},
 ): Topology {
   const { partitionBits, otherCopies, isUnsharded } = shape;
   const members = shape.members.map((member) => ({ ...member, weight: 100 }));
@@ -32,6 +33,7 @@ export function topologyOfPlan(
     ...(second === undefined ? [] : [SECOND_TRANSACTION_DB]),
     ...(flushes === undefined ? [] : [FLUSHED_DB]),
     ...(keyGroups === undefined ? [] : [KEY_GROUP_DB]),
+    ...(smallDisks === undefined ? [] : [BALLAST_DB]),
   ];
   const buckets: Bucket[] = [
     { name: 'default', db: LWW_DB, conflict: 'latest' },
@@ -44,6 +46,7 @@ export function topologyOfPlan(
     ...(second === 'unsharded' ? [SECOND_TRANSACTION_DB] : []),
     ...(flushes?.isUnsharded === true ? [FLUSHED_DB] : []),
     ...(keyGroups?.secondDatabase === 'unsharded' ? [KEY_GROUP_DB] : []),
+    ...(smallDisks?.isUnsharded === true ? [BALLAST_DB] : []),
   ];
   if (format !== 1)
     return firstTopology('sim', members, { buckets, partitionBits, replicas, unsharded, isOneRelease: true });

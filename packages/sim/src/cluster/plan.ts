@@ -95,6 +95,15 @@ export interface WorkloadPlan {
   readonly ranges?: { readonly operations: number } | undefined;
   /** Further clients, which follow change feeds, and the number of operations of each. */
   readonly feeds?: { readonly operations: number } | undefined;
+  /** A further client, which fills the disks of some members again and again. */
+  readonly smallDisks?: SmallDiskWorkloadPlan | undefined;
+}
+
+export interface SmallDiskWorkloadPlan {
+  /** The size of each first member's disk, or `null` if it has no limit. */
+  readonly diskBytes: readonly (number | null)[];
+  readonly isUnsharded: boolean;
+  readonly lastsMs: number;
 }
 
 export interface WatchWorkloadPlan {

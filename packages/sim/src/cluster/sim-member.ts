@@ -110,6 +110,7 @@ export class SimMember {
   #disk: SimDisk;
   #member: RingMember | undefined;
   #server: SimMemberRespServer | undefined;
+  #diskBytes = Number.POSITIVE_INFINITY;
   #incarnation = 0;
   #isStarting = false;
   #isCorrupted = false;
@@ -163,6 +164,13 @@ export class SimMember {
 
   get clock(): SimClock {
     return this.#clock;
+  }
+
+  /**
+   * Sets the size of this disk and of its replacements. Without an argument, it undoes a fault's change of the size.
+   */
+  resizeDisk(bytes: number = this.#diskBytes): void {
+    this.#diskBytes = this.#disk.capacityBytes = bytes;
   }
 
   hasReplica({ db, key }: DbAndKey): boolean {
@@ -375,6 +383,7 @@ export class SimMember {
     this.lostAtMs = Math.max(this.lostAtMs, this.#options.scheduler.nowMs());
     const random = this.#options.random.fork(`disk after ${this.#incarnation}`);
     this.#disk = new SimDisk({ clock: this.#clock, random }, image === undefined ? {} : { image });
+    this.resizeDisk();
   }
 
   /**
@@ -428,6 +437,8 @@ export class SimMember {
     if (error instanceof DamageError)
       this.#options.reportViolation(`${this.id} could not open its data directory after a crash: ${error.message}`);
     else if (!(error instanceof DiskError || error instanceof Refusal)) throw error;
+    else if (this.#disk.capacityBytes === this.#diskBytes && Number.isFinite(this.#diskBytes))
+      this.#options.reportViolation(`${this.id} cannot start on a disk that it has filled: ${error.message}`);
     this.#disk.crash('its start failed');
   }
 }

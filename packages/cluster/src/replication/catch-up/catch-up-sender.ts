@@ -47,6 +47,7 @@ import { COMPARISON_WITH_ALL_RANGES_DIFFERING, type ReplicationProtocolContext }
 import type { LeaderState } from '../leader/leader-state.ts';
 import type { CatchUpDriver, Leader } from '../leader/leader.ts';
 import type { ReplicaStateForNewLeader, FollowerRecordsToMerge } from '../messages.ts';
+import { FollowerSuspension } from './follower-suspension.ts';
 import { RestoredReplicaMerger } from './restored-replica-merger.ts';
 import { commitPositionOf } from '../persisted-state.ts';
 import type { FollowerProgressInPhase, OutgoingStream, FollowerProgress } from '../leader/outgoing-stream.ts';
@@ -117,12 +118,18 @@ export class CatchUpSender implements CatchUpDriver {
   readonly #unacknowledged = new WeakMap<OutgoingStream, UnacknowledgedData[]>();
   readonly #context: ReplicationProtocolContext;
   readonly #restoredReplicas: RestoredReplicaMerger;
+  readonly #suspension: FollowerSuspension;
   readonly #leader: Leader;
 
   constructor(context: ReplicationProtocolContext, leader: Leader) {
     this.#context = context;
     this.#leader = leader;
     this.#restoredReplicas = new RestoredReplicaMerger(context, leader);
+    this.#suspension = new FollowerSuspension(context, leader);
+  }
+
+  tick(): void {
+    this.#suspension.tick();
   }
 
   onInventory(stream: OutgoingStream, partition: number, inventory: ReplicaStateForNewLeader): void {
@@ -200,11 +207,8 @@ export class CatchUpSender implements CatchUpDriver {
   }
 
   #step(stream: OutgoingStream, state: LeaderState, progress: FollowerProgress): void {
-    const { partition, term } = state;
     if (progress.phase === 'needs-probe') {
-      if (this.#context.nowMs < progress.fromMs) return;
-      stream.addProbe({ partition, term, from: undefined });
-      stream.setProgress(partition, { phase: 'probing' });
+      if (this.#context.nowMs >= progress.fromMs) stream.probe(state.partition, state.term);
     } else if (progress.phase === 'gathering') {
       this.#restoredReplicas.requestPage(stream, state, progress);
     } else if (progress.phase === 'catching-up') {
@@ -223,6 +227,7 @@ export class CatchUpSender implements CatchUpDriver {
     const repair = inventory.state === 'whole' ? stream.diverged.get(state.partition) : undefined;
     if (((isOld && !isAlike) || repair === 'merge') && !isGathered)
       return this.#restoredReplicas.begin(stream, state, inventory);
+    if (!isOld && this.#suspension.isDue(stream, state, true)) return this.#suspension.suspend(stream, state);
     if (
       copy === undefined &&
       repair === undefined &&
@@ -237,6 +242,7 @@ export class CatchUpSender implements CatchUpDriver {
         return this.#sendCatchUp(stream, state, inventory.commit, changes, isOld);
       probe.reached('leader: a join is too large');
     }
+    if (!isOld && this.#suspension.isDue(stream, state, false)) return this.#suspension.suspend(stream, state);
     // A damaged leader must not overwrite the follower's records.
     if (this.#context.isDamaged(state.partition)) return;
     const { touched, untilMs } = copy ?? { touched: state.touched, untilMs: nowMs + options.leaseMs };

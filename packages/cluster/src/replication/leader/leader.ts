@@ -21,12 +21,13 @@ import { roomBeforeEntry } from './entry-requests.ts';
 import type { ReplicationProtocolContext } from '../protocol-context.ts';
 import { LeaderState, type CommitWaiter } from './leader-state.ts';
 import { compareReplicationStreamIds, stateAfterLeavingReplicationStream } from '../persisted-state.ts';
-import type {
-  Ack,
-  ReplicatedRequest,
-  ReplicaStateForNewLeader,
-  FollowerRecordsToMerge,
-  PartitionTerm,
+import {
+  type Ack,
+  NO_ROOM_FLAG,
+  type ReplicatedRequest,
+  type ReplicaStateForNewLeader,
+  type FollowerRecordsToMerge,
+  type PartitionTerm,
 } from '../messages.ts';
 import type { OutgoingStream, DivergedFollowerRepairMode } from './outgoing-stream.ts';
 import type { Replica } from '../replica.ts';
@@ -50,6 +51,8 @@ export interface CatchUpDriver {
   onInventory(stream: OutgoingStream, partition: number, inventory: ReplicaStateForNewLeader): void;
   /** Merges a page of records from a follower's `old` copy (restored or pre-upgrade data) into the leader's copy. */
   onOffer(stream: OutgoingStream, state: LeaderState, offer: FollowerRecordsToMerge): void;
+  /** Runs the checks that depend on the nodes' conditions. */
+  tick(): void;
   /** Called once per term, when the leader of a partition starts to accept commands. */
   onServing(state: LeaderState, streams: Iterable<OutgoingStream>): void;
 }
@@ -148,7 +151,7 @@ export class Leader {
   get isIdle(): boolean {
     const { lagging, pending } = this.#streams;
     if (this.#commits.active.length + lagging.size + pending.length > 0) return false;
-    return this.#batcher.isEmpty && !this.#isHeartbeatDue();
+    return this.#batcher.isEmpty && !this.#isHeartbeatDue() && !this.#context.mayNeedSuspension;
   }
 
   /**
@@ -469,6 +472,7 @@ export class Leader {
    */
   tick(stalledMs: number): void {
     const { nowMs, options } = this.#context;
+    this.#catchUp.tick();
     if (nowMs >= this.#reviewMs) {
       this.#reviewMs = nowMs + options.leaseMs / 2;
       for (const group of this.#commits.active) this.#review(group, stalledMs);
@@ -575,7 +579,20 @@ export class Leader {
    * until its copy is replaced.
    */
   diverged(partition: number, follower: number, repair: DivergedFollowerRepairMode): void {
-    if (this.streamTo(follower)?.diverge(partition, repair) === true) this.#regroup(partition);
+    const [state, stream] = [this.byPartition.get(partition), this.streamTo(follower)];
+    if (state === undefined || stream?.isCaughtUp(partition) !== true) return;
+    stream.diverged.set(partition, repair);
+    this.restartCatchUp(stream, state);
+  }
+
+  /**
+   * Stops sending the partition's entries to a follower, and probes it. The probe is in the first append that omits
+   * entries, because the follower's log position would otherwise advance without them.
+   */
+  restartCatchUp(stream: OutgoingStream, { partition, term }: LeaderState): void {
+    stream.setProgress(partition, { phase: 'needs-probe', fromMs: 0 });
+    stream.probe(partition, term);
+    this.#regroup(partition);
   }
 
   /**
@@ -591,14 +608,14 @@ export class Leader {
     // The follower's rejection is stale if it was sent before the follower received the catch-up message, or the
     // awaited piece of a full copy. Ignore it in that case.
     const { phase } = progress;
-    const isSending = phase === 'replicating' || phase === 'sending-pieces' || phase === 'sending-tables';
+    const isSending = phase !== 'gathering' && 'number' in progress;
     if ((isSending && progress.number > acked) || phase === 'catching-up' || phase === 'needs-probe') return;
     // Wait before asking this follower for its state again. While the two nodes disagree on the replica set, it rejects
-    // every such probe, and retrying at once would cause a busy loop.
-    stream.setProgress(partition, {
-      phase: 'needs-probe',
-      fromMs: this.#context.nowMs + this.#context.options.leaseMs / 10,
-    });
+    // every such probe, and retrying at once would cause a busy loop. A follower without room rejects them for as long
+    // as it deletes its records, and logs a little for each.
+    const delayLeases = this.#context.hasCondition(stream.to, NO_ROOM_FLAG) ? 5 : 0.1;
+    const fromMs = this.#context.nowMs + this.#context.options.leaseMs * delayLeases;
+    stream.setProgress(partition, { phase: 'needs-probe', fromMs });
     this.#regroup(partition);
   }
 
@@ -624,6 +641,7 @@ export class Leader {
     this.#commits.regroup(state, this.#context.flaws.countsRemoved ? this.#streams.all : state.streams, this.synced);
     state.noteAbsences(this.#context.node);
     this.#context.mayNeedHandOver = true;
+    if (this.#context.conditions.size > 0) this.#context.mayNeedSuspension = true;
     this.#runCommitWaiters(state);
   }
 

@@ -4,7 +4,8 @@
  *
  * A partition normally goes through the phases `needs-probe`, `probing`, `catching-up` and `replicating`. If the
  * leader's list of recent changes does not reach back far enough, it sends a full copy (`sending-pieces`) before
- * `replicating`. An empty replica first receives SSTables (`sending-tables`).
+ * `replicating`. An empty replica first receives SSTables (`sending-tables`). A follower without disk space waits in
+ * `suspended`.
  *
  * A follower is *caught up* once it has acknowledged the append with which `replicating` began. Only then do its
  * acknowledgements count towards commits.
@@ -119,6 +120,15 @@ export type FollowerProgress =
        */
       readonly number: number;
     }
+  | {
+      readonly phase: 'suspended';
+      /** The number of the append that told the follower. */
+      readonly number: number;
+      /** The last append that may have been committed with this follower's help. */
+      readonly touched: number;
+      /** Whether the follower may delete its records. */
+      readonly isReleased: boolean;
+    }
   | { readonly phase: 'replicating'; readonly number: number };
 
 export type FollowerProgressInPhase<P> = Extract<FollowerProgress, { phase: P }>;
@@ -132,7 +142,8 @@ export type DivergedFollowerRepairMode = 'merge' | 'replace';
 const NEXT_PHASES: Readonly<Record<FollowerProgress['phase'], readonly FollowerProgress['phase'][]>> = {
   'needs-probe': ['probing'],
   probing: ['catching-up'],
-  'catching-up': ['catching-up', 'gathering', 'sending-tables', 'sending-pieces', 'replicating'],
+  'catching-up': ['catching-up', 'gathering', 'suspended', 'sending-tables', 'sending-pieces', 'replicating'],
+  suspended: ['suspended'],
   gathering: ['gathering', 'catching-up'],
   'sending-tables': ['sending-tables', 'sending-pieces'],
   'sending-pieces': ['sending-pieces', 'replicating'],
@@ -199,7 +210,7 @@ export class OutgoingStream {
   /** Send the next append even if it is empty. */
   #isForced = false;
   readonly #progress = new Map<number, FollowerProgress>();
-  /** Partitions in which the follower still has to catch up: those that have not reached the phase `replicating`. */
+  /** Partitions in which the follower is catching up: those in neither of the phases `replicating` and `suspended`. */
   readonly #lagging = new Set<number>();
   /** Partitions whose catch-up message has been sent but not yet acknowledged. */
   readonly #unconfirmed = new Set<number>();
@@ -237,22 +248,17 @@ export class OutgoingStream {
     assert(progress.phase === 'needs-probe' || allowed.includes(progress.phase), 'I9: catch-up skips no phase');
     this.#progress.set(partition, progress);
     this.#carried.set(partition, progress.phase === 'replicating' || progress.phase === 'sending-pieces');
-    if (progress.phase === 'replicating') {
-      this.#lagging.delete(partition);
-      this.#unconfirmed.add(partition);
-    } else {
-      this.#unconfirmed.delete(partition);
-      this.#lagging.add(partition);
-    }
+    if (progress.phase === 'replicating') this.#unconfirmed.add(partition);
+    else this.#unconfirmed.delete(partition);
+    if (progress.phase === 'replicating' || progress.phase === 'suspended') this.#lagging.delete(partition);
+    else this.#lagging.add(partition);
     this.#reindex();
   }
 
-  /** Restarts the follower's catch-up to repair the partition. Returns false if a catch-up is already in progress. */
-  diverge(partition: number, repair: DivergedFollowerRepairMode): boolean {
-    if (!this.isCaughtUp(partition)) return false;
-    this.diverged.set(partition, repair);
-    this.setProgress(partition, { phase: 'needs-probe', fromMs: 0 });
-    return true;
+  /** Asks the follower for the state of its replica, with the append being assembled. */
+  probe(partition: number, term: Term): void {
+    this.addProbe({ partition, term, from: undefined });
+    this.setProgress(partition, { phase: 'probing' });
   }
 
   /**
@@ -295,7 +301,7 @@ export class OutgoingStream {
     return progress?.phase === 'replicating' && progress.number <= this.acked;
   }
 
-  /** Whether the follower is caught up in all partitions. */
+  /** Whether the follower is caught up in all partitions in which it is not suspended. */
   get isAllCaughtUp(): boolean {
     return this.#lagging.size + this.#unconfirmed.size === 0;
   }

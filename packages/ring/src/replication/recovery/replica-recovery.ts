@@ -2,7 +2,7 @@
 import { noteLostWritesForFeeds } from '@torc/node/feed/lost-writes';
 import { Refusal } from '@torc/base/errors';
 import {
-  DISK_FULL_FLAG,
+  type Append,
   type Hint,
   type HintMessage,
   type Message,
@@ -19,6 +19,7 @@ import type { EngineReplicaStore } from '../engine-replica-store.ts';
 import type { Partitions } from '../partitions.ts';
 import type { ReplicaPlacementApplier } from '../replica-placement-applier.ts';
 import { DamagedBlockRepair } from './damaged-block-repair.ts';
+import { FullDiskRecovery } from './full-disk-recovery.ts';
 import {
   ReplicaRebuildingFlagUpdater,
   type ReplicaRebuildingFlagUpdaterDeps,
@@ -45,6 +46,7 @@ export interface PartitionReplicaReport extends ReplicaStateForPartitionRecovery
 
 export class ReplicaRecovery {
   readonly damage: DamagedBlockRepair;
+  readonly fullDisk: FullDiskRecovery;
   readonly #deps: ReplicaRecoveryDeps;
   readonly #flags: ReplicaRebuildingFlagUpdater;
   #isStopping = false;
@@ -52,11 +54,12 @@ export class ReplicaRecovery {
   constructor(deps: ReplicaRecoveryDeps) {
     this.#deps = deps;
     this.#flags = new ReplicaRebuildingFlagUpdater(deps);
+    this.fullDisk = new FullDiskRecovery({ ...deps, engine: deps.node.engine });
     this.damage = new DamagedBlockRepair(deps);
   }
 
   #condition(): number {
-    return (this.#deps.node.engine.isFull ? DISK_FULL_FLAG : 0) | (this.#isStopping ? NODE_STOPPING_FLAG : 0);
+    return this.fullDisk.condition() | (this.#isStopping ? NODE_STOPPING_FLAG : 0);
   }
 
   tick(nowMs: number): void {
@@ -71,6 +74,7 @@ export class ReplicaRecovery {
     handOvers.tick();
     this.#flags.tick(maintenance, placing.partitions, nowMs);
     this.damage.tick(leadership, nowMs);
+    if (this.#deps.leadership() !== undefined) this.fullDisk.tick(maintenance, nowMs);
   }
 
   /**
@@ -78,11 +82,19 @@ export class ReplicaRecovery {
    * the ignored message was an append. The caller must then end that replication stream.
    */
   receive(leadership: Leadership, from: number, message: Message): boolean {
-    const { clock, store, node, placing, recoveryStatus } = this.#deps;
+    const { clock, store, node, placing, recoveryStatus, ring } = this.#deps;
     // Ignore a peer that has not accepted this node's startup greeting yet: it may have evidence that this node's disk
     // is an old copy.
     if (recoveryStatus.state === 'sound' && !recoveryStatus.isAcceptedBy(from)) return message.type !== 'append';
-    if (message.type === 'append' && node.engine.isOverHardLimit) return false;
+    // Memory that cannot be flushed must not prevent the rebuild that would make room for the flush.
+    if (
+      message.type === 'append' &&
+      node.engine.isOverHardLimit &&
+      (!this.fullDisk.isRebuilding || hasRecords(message))
+    )
+      return false;
+    // The very first answer to a leader must say that the disk is full.
+    if (node.engine.isFull) leadership.maintenance.setCondition(ring.actor, this.#condition());
     if (message.type === 'ballot') placing.place(leadership, store);
     if (message.type === 'append' && message.entries.index.length + message.catchUps.length > 0)
       node.stamps.cover(message.stamp - 1, MAX_CLOCK_SKEW_MS);
@@ -162,4 +174,8 @@ export class ReplicaRecovery {
     const keep = this.#deps.ring.keepsHints ? message.keep.map(place) : [];
     return { ...message, keep, give: message.give.map(place) };
   }
+}
+
+function hasRecords({ catchUps, entries, pieces }: Append): boolean {
+  return entries.index.length > 0 || [...catchUps, ...pieces].some(({ changes }) => changes.length > 0);
 }

@@ -27,7 +27,10 @@ export const START_DELAY_MS = 5000;
 /** The interval at which a postponed deletion checks whether space has become short, or the moves have ended. */
 const RECHECK_MS = 1000;
 
-/** Maximum number of partitions that one operation deletes, with one flush. */
+/**
+ * Maximum number of partitions that one operation deletes, with one flush. On a full disk, the flush may fit only
+ * without all.
+ */
 const MAX_AT_ONCE = 64;
 
 interface Dropped {
@@ -133,7 +136,7 @@ export class DroppedPartitions {
       while (this.#dropped.length > 0 && !this.#isClosed) {
         const delayMs = this.#delayMs();
         if (delayMs > 0) return this.#resumeAfter(Math.min(delayMs, RECHECK_MS));
-        const next = this.#dropped.slice(0, MAX_AT_ONCE);
+        const next = this.#dropped.slice(0, this.#engine.isFull ? Infinity : MAX_AT_ONCE);
         if (this.check?.isPending() === true) {
           const due = next.flatMap((one) => (this.#isDue(one) ? [one.partition as number] : []));
           if (!(await this.check.run(due))) return this.#resumeAfter(RECHECK_MS);

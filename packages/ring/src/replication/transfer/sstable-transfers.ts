@@ -4,10 +4,13 @@
  */
 import type { SstableTransferHost, SstableTransfer, SstableTransferRequest } from '@torc/cluster/replication/changes';
 import { keyRangesOverlap } from '@torc/node/store/ranges';
+import type { EngineReplicaStore } from '../engine-replica-store.ts';
 import { SstableReceiver, type SstableReceiverDeps } from './sstable-receiver.ts';
 import { SstableSender, type SstableSenderDeps } from './sstable-sender.ts';
 
-export type SstableTransfersDeps = SstableSenderDeps & Omit<SstableReceiverDeps, 'partitions'>;
+export interface SstableTransfersDeps extends SstableSenderDeps, Omit<SstableReceiverDeps, keyof SstableSenderDeps> {
+  readonly store: Pick<EngineReplicaStore, 'isClearing'>;
+}
 
 export class SstableTransfers implements SstableTransferHost {
   readonly sender: SstableSender;
@@ -30,6 +33,7 @@ export class SstableTransfers implements SstableTransferHost {
   }
 
   isInstalling(partition: number): boolean {
+    if (this.#deps.store.isClearing(partition)) return true;
     const { range } = this.#deps.node.engine.parts.dropping;
     if (range === undefined || this.#deps.partitions().replicasOf(partition).length === 0) return false;
     const ranges = this.#deps.partitions().rangesOf(partition);

@@ -55,8 +55,13 @@ export class FillableTmpfs implements Disposable {
     }
   }
 
-  makeRoom(): void {
+  /** Undoes `topUp`. */
+  freeBallast(): void {
     rmSync(this.#ballast, { force: true });
+  }
+
+  makeRoom(): void {
+    this.freeBallast();
     this.resize(ROOMY_BYTES);
   }
 

@@ -1,0 +1,49 @@
+/** Estimates the disk space that this node's replicas would take if they were up to date. */
+import { groupBy } from '@torc/base/group-by';
+import type { ReplicationHost } from '@torc/ring/replication/replication-host';
+import type { PickNodeDependencies } from '@torc/ring/shared-parts';
+import type { NodeDatabaseStats } from '@torc/wire/peer/database-messages';
+import type { DatabaseSurvey } from './database-survey.ts';
+import { storedDatabaseSizes } from './stored-databases.ts';
+
+export interface ReplicaSizeEstimateDeps extends PickNodeDependencies<'engine' | 'ring'> {
+  readonly databases: Pick<DatabaseSurvey, 'collect'>;
+  readonly leaders: Pick<ReplicationHost, 'leadership' | 'partitions'>;
+}
+
+/**
+ * Each partition counts as an equal share of what its leader stores, because another follower may be out of date too.
+ * Resolves to `undefined` if no peer has answered.
+ */
+export async function estimateReplicaBytes(deps: ReplicaSizeEstimateDeps): Promise<number | undefined> {
+  const { databases, engine, leaders, ring } = deps;
+  const reports = new Map<number | undefined, readonly NodeDatabaseStats[]>();
+  for (const [node, report] of await databases.collect())
+    if (typeof report !== 'string') reports.set(node, report.stored);
+  if (!ring.others.some((peer) => reports.has(peer))) return undefined;
+  const { leadership, partitions } = leaders;
+  const own = storedDatabaseSizes(engine, partitions.databases);
+  const numbers = [...partitions.all()].map(({ partition }) => partition);
+  const heldBy = (node: number): number[] => numbers.filter((one) => partitions.replicasOf(one).includes(node));
+  const sourceOf = (partition: number): number => {
+    const peers = partitions.countedOf(partition).filter((node) => node !== ring.actor);
+    return [leadership?.leaderOf(partition), ...peers].find((node) => reports.has(node)) ?? ring.actor;
+  };
+  let totalBytes = 0;
+  for (const [node, wanted] of groupBy(heldBy(ring.actor), sourceOf)) {
+    const held = heldBy(node);
+    for (const stats of reports.get(node) ?? own) {
+      const countIn = (some: readonly number[]): number => some.filter((one) => partitions.spans(one, stats.db)).length;
+      const local = own.find(({ db }) => db === stats.db);
+      totalBytes += (liveBytesOf(stats, local) * countIn(wanted)) / Math.max(countIn(held), 1);
+    }
+  }
+  return totalBytes;
+}
+
+/** After many deletes, the leader's size is mostly garbage and tombstones. Its number of records is exact at once. */
+function liveBytesOf({ bytes, keys, pages }: NodeDatabaseStats, local: NodeDatabaseStats | undefined): number {
+  if (keys + pages === 0) return 0;
+  if (local === undefined || local.keys === 0) return bytes;
+  return Math.min(bytes, ((keys + pages) * local.bytes) / (local.keys + local.pages));
+}
