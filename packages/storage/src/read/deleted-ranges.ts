@@ -8,12 +8,14 @@
  * 3. A reader's own ranges are added when it closes, except those in which a value was written since its snapshot.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
-import { compareBytes, readU32, readU32BigEndian } from '@torc/base/bytes';
+import { compareBytes, copyBytes, readU32, readU32BigEndian } from '@torc/base/bytes';
 import { KEY_PREFIX_BYTES, readBucketFromKeyPrefix } from '../key.ts';
 
 /** Shorter runs of deleted keys are only counted. */
 const MIN_RUN_KEYS = 8;
 const RANGE_KEYS = 256;
+/** The last range of a run may be this short. */
+const MIN_RANGE_KEYS = 24;
 
 /** Beyond these limits, adjacent ranges are joined, and otherwise forgotten. */
 const MAX_BYTES: number = 2 * 1024 * 1024;
@@ -192,6 +194,7 @@ export class DeletedRangeReader {
   /** The key from which on the walk has seen only deleted keys, and their number. */
   #edge: Uint8Array | undefined;
   #count = 0;
+  readonly #lastKey = new ByteWriter(0);
 
   constructor(owner: DeletedRanges, isReverse: boolean, scope: NamedKeys | undefined) {
     this.#owner = owner;
@@ -206,6 +209,7 @@ export class DeletedRangeReader {
 
   /** Call for a key that may have a value, and when the walk seeks on its own. */
   endRun(): void {
+    if (this.#count >= MIN_RANGE_KEYS) this.#extendTo(copyOf(this.#lastKey.bytes, 0, this.#lastKey.end));
     this.#edge = undefined;
     this.#count = 0;
   }
@@ -219,6 +223,7 @@ export class DeletedRangeReader {
     const ranges = list?.ranges ?? [];
     if (at < 0 || (ranges[at] as DeletedRange).serial > this.#serial) {
       if (this.#edge === undefined || this.#count >= RANGE_KEYS) this.#extendTo(copyOf(bytes, start, end));
+      else if (this.#count >= MIN_RANGE_KEYS) this.#noteLast(bytes, start, end);
       return undefined;
     }
     const [near, far, step] = this.#isReverse ? (['high', 'low', -1] as const) : (['low', 'high', 1] as const);
@@ -232,7 +237,14 @@ export class DeletedRangeReader {
   }
 
   close(): void {
+    this.endRun();
     this.#owner.close(this, this.#found);
+  }
+
+  #noteLast(bytes: Uint8Array, start: number, end: number): void {
+    this.#lastKey.end = 0;
+    this.#lastKey.grow(end - start);
+    copyBytes(bytes, start, end, this.#lastKey.bytes, 0);
   }
 
   #extendTo(key: Uint8Array): void {
