@@ -1,6 +1,6 @@
 /** Lists the keys of a prefix in byte order, with `TORC.RANGE`. */
-import { compareBytes, concatBytes, readU32 } from '@torc/base/bytes';
-import { crc32c } from '@torc/base/crc32c';
+import { compareBytes, concatBytes } from '@torc/base/bytes';
+import { decodeListingCursor, encodeListingCursor, FOREIGN_CURSOR_TEXT } from '@torc/base/listing-cursor';
 import { CALL_OPTIONS, type CallOptions } from './call.ts';
 import { indexProgressOf, TorcError } from './errors.ts';
 import { checkArguments, type KnownOptions } from './options.ts';
@@ -16,8 +16,8 @@ export interface ListingOptions extends CallOptions {
   readonly reverse?: boolean | undefined;
   /** The maximum number of items. Default: all. */
   readonly limit?: number | undefined;
-  /** Continues after the items of an earlier listing with the same prefix and direction, whose `cursor` this is. */
-  readonly cursor?: string | undefined;
+  /** The `cursor` of an earlier listing with the same prefix and direction, to continue it. `null` means none. */
+  readonly cursor?: string | null | undefined;
   /** Called with rising percentages while the listing waits for the database's key index. */
   readonly onIndexProgress?: ((percent: number) => void) | undefined;
 }
@@ -62,8 +62,6 @@ const MAX_POLL_MS = 250;
 /** Without a timeout, a listing gives up on an index that has made no progress for this long. */
 const MAX_STALL_MS = 60_000;
 
-const CHECK_BYTES = 4;
-
 type KeyBound = Bound<Uint8Array> | undefined;
 
 export class KeyRange {
@@ -83,7 +81,7 @@ export class KeyRange {
     const range = new KeyRange(calls, prefix, type, options);
     const [lower, upper] = parseBounds(options, { parse: (bound) => request.keyOf(bound), compare });
     range.#narrow(lower, upper);
-    if (options.cursor !== undefined) range.#pass(range.#keyOfCursor(options.cursor));
+    if (options.cursor !== undefined && options.cursor !== null) range.#pass(range.#keyOfCursor(options.cursor));
     return range;
   }
 
@@ -120,13 +118,8 @@ export class KeyRange {
     return listIn(keys).map((key) => bytesIn(key) as Uint8Array);
   }
 
-  /**
-   * The check ties the cursor to its prefix and direction. It is no protection against forgery, which gains nothing.
-   */
   cursorAfter(key: Uint8Array): string {
-    const check = Buffer.alloc(CHECK_BYTES);
-    check.writeUInt32LE(this.#checkOf(key));
-    return Buffer.concat([check, key.subarray(this.#prefix.length)]).toString('base64url');
+    return Buffer.from(encodeListingCursor(key, this.#prefix, this.#isReverse)).toString('base64url');
   }
 
   /** Whether a key with the prefix is within the bounds. */
@@ -138,13 +131,9 @@ export class KeyRange {
 
   #keyOfCursor(cursor: string): Uint8Array {
     const bytes = typeof cursor === 'string' ? Buffer.from(cursor, 'base64url') : Buffer.alloc(0);
-    const key = concatBytes([this.#prefix, bytes.subarray(CHECK_BYTES)]);
-    if (bytes.length >= CHECK_BYTES && readU32(bytes, 0) === this.#checkOf(key)) return key;
-    throw new TorcError('invalid', 'the cursor is damaged, or comes from a listing with another prefix or direction');
-  }
-
-  #checkOf(key: Uint8Array): number {
-    return crc32c(key, 0, key.length, 2 * this.#prefix.length + Number(this.#isReverse)) >>> 0;
+    const key = decodeListingCursor(bytes, this.#prefix, this.#isReverse);
+    if (key === undefined) throw new TorcError('invalid', FOREIGN_CURSOR_TEXT);
+    return key;
   }
 
   /** Polls for the index, because a command that waited would delay the other calls on its connection. */
@@ -188,9 +177,9 @@ export class KeyRange {
 /** An invalid option makes the first step of the listing fail, like any other error. */
 export function listingOf<T, Name>(
   begin: () => { readonly calls: StoreCalls; readonly request: KeyRangeRequest<Name>; readonly fetch: ItemFetcher<T> },
-  firstCursor: string | undefined,
+  firstCursor: string | null | undefined,
 ): Listing<T> {
-  let cursor = (): string | undefined => firstCursor;
+  let cursor = (): string | undefined => firstCursor ?? undefined;
   async function* items(): AsyncGenerator<T, void, undefined> {
     const { calls, request, fetch } = begin();
     const { limit } = request.options;
@@ -243,6 +232,12 @@ export async function* pagesOfKeys(
     yield first;
     while (!range.isAtEnd) yield await range.nextPage();
   }
+}
+
+/** A bound of whole keys that lacks the prefix was probably meant to follow it, and would exclude all keys or none. */
+export function requirePrefix(bound: Uint8Array, prefix: Uint8Array): Uint8Array {
+  if (compare(bound.subarray(0, prefix.length), prefix) === 0) return bound;
+  throw new TorcError('invalid', 'a bound does not begin with the prefix: a bound is a whole key of the same listing');
 }
 
 function boundWords(name: string, bound: KeyBound): (string | Uint8Array)[] {

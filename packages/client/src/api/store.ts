@@ -13,7 +13,14 @@ import { Context } from './context.ts';
 import { Deadline } from './deadline.ts';
 import type { Applied, Reading, Resolution, StoreDriver, WriteParameters } from './driver.ts';
 import { TorcError } from './errors.ts';
-import { type ItemFetcher, type Listing, LISTING_OPTIONS, listingOf, type ListingOptions } from './key-range.ts';
+import {
+  type ItemFetcher,
+  type Listing,
+  LISTING_OPTIONS,
+  listingOf,
+  type ListingOptions,
+  requirePrefix,
+} from './key-range.ts';
 import { WATCH_OPTIONS, type WatchOptions, watchKey } from './key-wait.ts';
 import { checkArguments, checkOptions, type KnownOptions } from './options.ts';
 import { rawCommandOf } from './raw-command.ts';
@@ -60,7 +67,7 @@ export interface ScanOptions extends Omit<CallOptions, 'timeoutMs'> {
   readonly timeoutMs?: number;
 }
 
-/** The options of `Store.keys`. Its bounds are whole keys. */
+/** The options of `Store.keys`. Its bounds are whole keys, and must begin with the prefix. */
 export interface KeysOptions extends ListingOptions, Bounds<Bytes> {
   /** Only keys that begin with this. */
   readonly prefix?: Bytes | undefined;
@@ -332,11 +339,12 @@ export class Store {
    * it may start the database's key index.
    */
   keys(options: KeysOptions = {}): Listing<NodeBuffer> {
-    const keyOf = (key: Bytes): Uint8Array => bytesOf('key', key);
     const fetch: ItemFetcher<NodeBuffer> = (keys) => keys.map((key) => [key, Buffer.from(key)]);
     return listingOf(() => {
       checkArguments('keys', arguments, 0, KEYS_OPTIONS);
-      const request = { prefix: bytesOf('prefix', options.prefix ?? ''), type: options.type, options, keyOf };
+      const prefix = bytesOf('prefix', options.prefix ?? '');
+      const keyOf = (key: Bytes): Uint8Array => requirePrefix(bytesOf('key', key), prefix);
+      const request = { prefix, type: options.type ?? undefined, options, keyOf };
       return { calls: this.#calls, request, fetch };
     }, options.cursor);
   }

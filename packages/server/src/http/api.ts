@@ -9,10 +9,15 @@ import { addScanRoute } from './keys/scan-route.ts';
 import { jsonResponse } from './responses.ts';
 import { registerErrorResponses } from './route.ts';
 
-export function addApiRoutes(app: HttpApp, table: CommandTable, version: string): void {
+export function addApiRoutes(
+  app: HttpApp,
+  table: CommandTable,
+  version: string,
+  hasOlderMember = (): boolean => false,
+): void {
   addKeyRoutes(app);
   addScanRoute(app);
-  addRangeRoute(app);
+  addRangeRoute(app, hasOlderMember);
   addChangesRoute(app);
   addCommandRoutes(app, table);
   registerErrorResponses(app);

@@ -13,7 +13,7 @@ const METHODS = ['GET', 'PUT', 'POST', 'DELETE'];
 export function createApp(context: HttpContext, failed: (error: unknown) => Response): HttpApp {
   // Match the path as it was sent, because decoding it or resolving its dot segments would change the key in it.
   const app = new OpenAPIHono<HttpEnv>({ getPath: (_request, options) => (options as { env: HttpExchange }).env.path });
-  addApiRoutes(app, context.info.table, context.info.version);
+  addApiRoutes(app, context.info.table, context.info.version, () => context.observed.ring?.hasMemberBelow(7) === true);
   addStatusPageRoutes(app, context);
   app.notFound(({ env }) => unmatched(app, env.path));
   app.onError(failed);

@@ -50,6 +50,9 @@ export function describeOrderedViews(newStore: () => Store | Promise<Store>): vo
     await listing.next();
     const { cursor } = listing;
     assert.deepEqual([await ids({ prefix: 'b', cursor }), await ids({ prefix: 'b', cursor, lt: 'b0' })], ['b2,b3', '']);
+    assert.equal(await ids({ prefix: 'b', cursor: null }), 'b1,b2,b3');
+    assert.equal((await store.keys({ prefix: 'v:b', cursor: null }).toArray()).length, 3);
+    await assert.rejects(store.keys({ prefix: 'v:', gt: 'b1' }).toArray(), INVALID);
     const foreign = [{ cursor }, { prefix: 'c', cursor }, { prefix: 'b', cursor, reverse: true }, { cursor: '' }];
     for (const options of [...foreign, { gt: 'b', lt: 'a' }, { limit: 0 }, { limit: 1.5 }])
       await assert.rejects(ids(options), INVALID);

@@ -1,5 +1,6 @@
 /** The resource `/v1/range`: the keys with a prefix, in byte order, page by page. */
 import { z } from '@hono/zod-openapi';
+import { decodeListingCursor, encodeListingCursor, FOREIGN_CURSOR_TEXT } from '@torc/base/listing-cursor';
 import { DEFAULT_KEYS_PER_RANGE_PAGE, MAX_KEYS_PER_RANGE_PAGE } from '@torc/commands/keys/range';
 import type { HttpApp } from '../context.ts';
 import { HttpError } from '../http-error.ts';
@@ -21,7 +22,7 @@ const QUERY = z.strictObject({
   reverse: z.enum(['true', 'false']).optional().meta({ description: 'Starts at the highest key. Default: false.' }),
   cursor: z
     .string()
-    .regex(/^[ad][\w-]*$/)
+    .regex(/^[\w-]+$/)
     .optional()
     .meta({ description: 'The cursor of the previous page. Repeat the other parameters too.' }),
   type: TYPE_PARAMETER.optional(),
@@ -40,29 +41,51 @@ const RANGE: Route = {
   responses: KEY_PAGE_RESPONSES,
 };
 
-export function addRangeRoute(app: HttpApp): void {
-  addRoute(app, RANGE, listKeys);
+/** While the ring has a member of release 0.6, which may get the next request, cursors have that release's form. */
+export function addRangeRoute(app: HttpApp, hasOlderMember: () => boolean): void {
+  addRoute(app, RANGE, (exchange) => listKeys(exchange, hasOlderMember()));
 }
 
-/** A cursor is `a` or `d` for its direction, and then the last key in base64url. */
-async function listKeys(exchange: HttpExchange): Promise<Response> {
+async function listKeys(exchange: HttpExchange, needsOldCursor: boolean): Promise<Response> {
   const caller = await exchange.authenticate();
   const query = parseQuery(QUERY, exchange.query);
-  const { prefix = '', cursor, type, limit = DEFAULT_KEYS_PER_RANGE_PAGE, db = 0, level } = query;
-  const [direction, resumed] = query.reverse === 'true' ? (['d', 'MAX'] as const) : (['a', 'MIN'] as const);
+  const { cursor, type, limit = DEFAULT_KEYS_PER_RANGE_PAGE, db = 0, level } = query;
+  const [prefix, isReverse] = [Buffer.from(query.prefix ?? '', 'latin1'), query.reverse === 'true'];
   const bounds = { MIN: boundOf('gt', query.gt, query.gte) ?? '-', MAX: boundOf('lt', query.lt, query.lte) ?? '+' };
-  if (cursor !== undefined) {
-    const key = Buffer.from(cursor.slice(1), 'base64url').toString('latin1');
-    if (!cursor.startsWith(direction) || !key.startsWith(prefix))
-      throw new HttpError('MISMATCH', 'the cursor comes from a listing with another prefix or direction');
-    bounds[resumed] = `(${key}`;
-  }
-  const words = [prefix, 'MIN', bounds.MIN, 'MAX', bounds.MAX, 'COUNT', String(limit)];
-  const options = [...(direction === 'd' ? ['REV'] : []), ...(type === undefined ? [] : ['TYPE', type])];
+  if (cursor !== undefined) resumeAfter(bounds, keyOfCursor(cursor, prefix, isReverse), query.prefix ?? '', isReverse);
+  const words = ['MIN', bounds.MIN, 'MAX', bounds.MAX, 'COUNT', String(limit)];
+  const options = [...(isReverse ? ['REV'] : []), ...(type === undefined ? [] : ['TYPE', type])];
   const args = [...words, ...options].map((word) => Buffer.from(word, 'latin1'));
-  const reply = await caller.run(['TORC.RANGE', ...args], { db, level });
+  const reply = await caller.run(['TORC.RANGE', prefix, ...args], { db, level });
   const [next, keys] = reply as readonly [Uint8Array | null, readonly Uint8Array[]];
-  return keyPageResponse(keys, db, next && direction + Buffer.from(next.subarray(1)).toString('base64url'));
+  if (next === null) return keyPageResponse(keys, db, null);
+  if (needsOldCursor) return keyPageResponse(keys, db, oldCursorOf(next.subarray(1), isReverse));
+  const after = encodeListingCursor(next.subarray(1), prefix, isReverse);
+  return keyPageResponse(keys, db, Buffer.from(after).toString('base64url'));
+}
+
+/** Returns the key in Latin-1. */
+function keyOfCursor(cursor: string, prefix: Buffer, isReverse: boolean): string {
+  const key = decodeListingCursor(Buffer.from(cursor, 'base64url'), prefix, isReverse);
+  if (key !== undefined) return Buffer.from(key).toString('latin1');
+  const old = Buffer.from(cursor.slice(1), 'base64url');
+  if (old.length > 0 && oldCursorOf(old, isReverse) === cursor && prefix.equals(old.subarray(0, prefix.length)))
+    return old.toString('latin1');
+  throw new HttpError('MISMATCH', FOREIGN_CURSOR_TEXT);
+}
+
+function oldCursorOf(key: Uint8Array, isReverse: boolean): string {
+  return (isReverse ? 'd' : 'a') + Buffer.from(key).toString('base64url');
+}
+
+/** A cursor only narrows the bounds. Invalid bounds stay as they are, so that the command refuses them. */
+function resumeAfter(bounds: { MIN: string; MAX: string }, key: string, prefix: string, isReverse: boolean): void {
+  const [min, max] = [bounds.MIN, bounds.MAX].map((word) => (/^[[(]/.test(word) ? word.slice(1) : undefined));
+  if ([min, max].some((one) => one?.startsWith(prefix) === false)) return;
+  if (min !== undefined && max !== undefined && min > max) return;
+  const [isBelow, isAbove] = [min !== undefined && key < min, max !== undefined && key > max];
+  if (isReverse && !isAbove) bounds.MAX = `(${isBelow ? min : key}`;
+  if (!isReverse && !isBelow) bounds.MIN = `(${isAbove ? max : key}`;
 }
 
 function boundOf(name: string, exclusive: string | undefined, inclusive: string | undefined): string | undefined {
