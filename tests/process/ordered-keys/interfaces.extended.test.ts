@@ -65,6 +65,39 @@ test('HTTP and the key browser page through a prefix', async (t) => {
   assert.deepEqual(browsed, names);
 });
 
+test('all interfaces refuse a bound outside the prefix, and HTTP and the library share their cursors', async (t) => {
+  const { node, store, sh } = await start(t, ['a:1', 'a:2', 'a:3', 'a:4', 'b']);
+  using http = new HttpClient(httpPortOf(node));
+  const refusal = /does not begin with the prefix/;
+  await assert.rejects(store.command(['TORC.RANGE', 'a:', 'MIN', '(2']), refusal);
+  await assert.rejects(store.keys({ prefix: 'a:', gt: '2' }).toArray(), refusal);
+  for (const flags of ['--prefix a: --gt 2', "--match 'a:*' --lte 2"])
+    assert.match((await sh(`torc scan ${flags}`)).err, refusal);
+
+  const page = async (query: string) =>
+    (await http.get(`/v1/range?${query}`)).json as { keys: { key: string }[]; cursor: string | null };
+  const { cursor } = await page('prefix=a:&limit=2');
+  assert.equal((await store.keys({ prefix: 'a:', cursor }).toArray()).join(), 'a:3,a:4');
+  const cursorOfRelease6 = `a${Buffer.from('a:2').toString('base64url')}`;
+  for (const [query, expected] of [
+    [`cursor=${cursor}&gte=a:1`, 'a:3,a:4'],
+    [`cursor=${cursor}&gte=a:4`, 'a:4'],
+    [`cursor=${cursor}&lte=a:1`, ''],
+    [`cursor=${cursorOfRelease6}`, 'a:3,a:4'],
+  ])
+    assert.equal((await page(`prefix=a:&${query}`)).keys.map(({ key }) => key).join(), expected, query);
+  for (const path of [
+    `range?prefix=a&cursor=${cursor}`,
+    `range?cursor=${cursor}`,
+    `range?prefix=a:&gt=2&cursor=${cursor}`,
+    'range?cursor=a',
+    'range?cursor=abc',
+    'keys?cursor=9999999999999999',
+  ])
+    assert.match((await http.get(`/v1/${path}`)).outcome, /^(400|422) /, path);
+  await assert.rejects(store.command(['TORC.SCAN', '9999999999999999']), /invalid cursor/);
+});
+
 test('a listing waits for a slow index beyond the timeout of the store, and delays no other call', async (t) => {
   const names = namesOf(100_000);
   const { store, sh } = await start(t, names, '--memtable', '2mb', '--compaction-rate', '400kb');

@@ -80,7 +80,7 @@ test('a scan pages through a large tag on any node', async () => {
   const found: string[] = [];
   for (let [cursor, pages] = ['0', 0]; pages === 0 || cursor !== '0'; pages += 1) {
     assert.ok(pages < 10);
-    const [page] = (await ring.pipeline(`n${1 + (pages % 3)}`)(`SCAN ${cursor} MATCH {large}*`)) as [
+    const [page] = (await ring.pipeline(`n${1 + (pages % 3)}`)(`SCAN ${cursor} MATCH {large}* COUNT 1000`)) as [
       [string, string[]],
     ];
     cursor = page[0];

@@ -67,5 +67,5 @@ test('deleted keys are neither copied nor hashed, and still end a page', async (
   const hashes = t.mock.method(Cursors.prototype, 'of').mock;
   const [[, listed]] = (await send('TORC.SCAN 0 COUNT 100')) as [[string, string[]]];
   assert.deepEqual(sorted(listed), live);
-  assert.equal(hashes.callCount(), 2 * live.length);
+  assert.equal(hashes.callCount(), live.length);
 });

@@ -94,7 +94,7 @@ for (const [layout, options] of Object.entries(LAYOUTS)) {
     const [ring, ask] = await start(options, [...namesOf('big', 10_001), ...namesOf('k*', 30)]);
     await ask('TORC.RANGE k');
     const wanted = namesOf('k*', 30).filter((name) => name.endsWith('7'));
-    assert.deepEqual(await ask('SCAN 0 MATCH k\\**7 COUNT 1', 'KEYS k\\**7'), [['0', wanted], wanted]);
+    assert.deepEqual(await ask('SCAN 0 MATCH k\\**7 COUNT 3', 'KEYS k\\**7'), [['0', wanted], wanted]);
     assert.deepEqual(await ask('SCAN 0 MATCH k* TYPE hash', 'KEYS big*'), [['0', []], namesOf('big', 10_001)]);
     const [[cursor, keys]] = (await ask('SCAN 0 MATCH big*')) as [[string, string[]]];
     assert.ok(cursor !== '0' && keys.length < 2000);
@@ -224,13 +224,15 @@ test('DBSIZE reads a sharded database once, and then follows writes and failover
   assert.deepEqual(await ring.pipeline('n3')('DEL new', 'DBSIZE'), [1, 1998]);
 });
 
-test('a scan reads a large hash tag only twice, and a later scan sees later keys', async (context) => {
+test('a scan reads a large hash tag only once, and a later scan sees later keys', async (context) => {
   const names = namesOf('{large}', 12_000);
   const [ring, ask] = await start({ unsharded: [] }, names);
   const scan = async (pages: number): Promise<string[]> => {
     const found: string[] = [];
     for (let [cursor, page] = ['0', 0]; page < pages && (page === 0 || cursor !== '0'); page += 1) {
-      const [reply] = (await ring.pipeline(NODES[page % 3] as string)(`TORC.SCAN ${cursor}`)) as [[string, string[]]];
+      const [reply] = (await ring.pipeline(NODES[page % 3] as string)(`TORC.SCAN ${cursor} COUNT 500`)) as [
+        [string, string[]],
+      ];
       cursor = reply[0];
       found.push(...reply[1]);
     }
@@ -240,6 +242,5 @@ test('a scan reads a large hash tag only twice, and a later scan sees later keys
   await write(ask, namesOf('{large}later', 100));
   const hashes = context.mock.method(Cursors.prototype, 'of');
   assert.deepEqual(await scan(Infinity), [...names, ...namesOf('{large}later', 100)]);
-  // The coordinator hashes each key once more.
-  assert.ok(hashes.mock.callCount() < 3.1 * 12_100, String(hashes.mock.callCount()));
+  assert.ok(hashes.mock.callCount() < 1.2 * 12_100, String(hashes.mock.callCount()));
 });

@@ -4,7 +4,7 @@ import type { FieldValueMap } from '@torc/collections/field-value-map';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
-import { parseCursorArg, DEFAULT_KEYS_PER_SCAN_PAGE, MAX_KEYS_PER_SCAN_PAGE } from '../keys/scan.ts';
+import { parseCursorArg, DEFAULT_KEYS_PER_SCAN_PAGE } from '../keys/scan.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import { clampToSafeInteger } from '../values/int64.ts';
 import { prependReplyHeader } from './prepend-reply-header.ts';
@@ -25,6 +25,9 @@ export const REDIS_COMPACT_ENCODING_LIMITS = {
 
 /** A scan that goes beyond COUNT checks after this many entries whether the collection is still compact. */
 const COMPACT_STEP = 16;
+
+/** A page ends at this size, whatever its COUNT. A leader can still forward such a reply. */
+const MAX_PAGE_BYTES: number = 16 * 1024 * 1024;
 
 /** As in Redis, the cursor is checked before the key is opened, and the options only if the key exists. */
 export class ElementScan {
@@ -59,6 +62,8 @@ export class ElementScan {
   ): TimeSlicedSteps {
     this.#parseOptions(acceptsNoValues);
     const glob = this.#glob;
+    const { reply } = this.#call;
+    const beginBytes = reply.end;
     let length = 0;
     let goesOn = true as boolean;
     const visit = (): void => {
@@ -68,11 +73,11 @@ export class ElementScan {
     };
     let next = map.scan(this.#cursor, Math.min(this.#count, ENTRIES_PER_YIELD), visit);
     for (let left = this.#count - ENTRIES_PER_YIELD; left > 0 && next !== 0; left -= ENTRIES_PER_YIELD) {
+      if (reply.end - beginBytes >= MAX_PAGE_BYTES) break;
       yield;
       next = map.scan(next, Math.min(left, ENTRIES_PER_YIELD), visit);
     }
     while (next !== 0 && goesOn) next = map.scan(next, COMPACT_STEP, visit);
-    const { reply } = this.#call;
     prependReplyHeader(this.#call, () => {
       reply.array(2);
       reply.text(String(next));
@@ -89,7 +94,7 @@ export class ElementScan {
         const count = call.int64(at);
         if (count === undefined) throw new CommandAborted(NOT_AN_INTEGER);
         if (count < 1) throw new CommandAborted(SYNTAX_ERROR);
-        this.#count = Math.min(MAX_KEYS_PER_SCAN_PAGE, clampToSafeInteger(count));
+        this.#count = clampToSafeInteger(count);
       } else if (hasOperand && call.isWord(at, 'match')) {
         at += 1;
         const glob = new Glob(call.copy(at));

@@ -17,7 +17,7 @@ import {
   PAGE_KEYS,
 } from './walk.ts';
 
-/** SCAN returns a whole prefix at once if it has at most this many pages, keys and bytes. */
+/** SCAN reads a prefix in name order only if it has at most this many pages, keys and bytes. */
 const WHOLE_PREFIX = { pages: 8, keys: 10_000, bytes: 1024 * 1024 };
 
 const REJECTION_CODES: Readonly<Record<NameWalkFailure['failure'], RejectedOutcome['code']>> = {
@@ -102,15 +102,17 @@ export async function collectKeysOfPrefix(
   }
 }
 
-/** Resolves to all keys of a prefix, or to `undefined` if they are too many for one reply of SCAN, or need a scan. */
+/** Resolves to all keys of a prefix, or to `undefined` if they are more than `maxKeys`, or need a scan. */
 export async function readWholePrefix(
   call: Call,
   listing: PrefixListing,
+  maxKeys: number,
 ): Promise<readonly Uint8Array[] | RejectedOutcome | undefined> {
   let range = nameRangeOfPrefix(listing.prefix);
   let keys: readonly Uint8Array[] = [];
-  for (let pages = 0, bytes = 0; pages < WHOLE_PREFIX.pages && keys.length < WHOLE_PREFIX.keys; pages += 1) {
-    const page = await readNamePage(call, { ...listing, range, count: WHOLE_PREFIX.keys - keys.length });
+  const limit = Math.min(maxKeys, WHOLE_PREFIX.keys);
+  for (let pages = 0, bytes = 0; pages < WHOLE_PREFIX.pages && keys.length < limit; pages += 1) {
+    const page = await readNamePage(call, { ...listing, range, count: limit - keys.length });
     // A page needs all partitions, whereas a scan advances up to the first one that is unavailable.
     if ('outcome' in page) return page.code === 'unsupported' || page.code === 'unavailable' ? undefined : page;
     keys = keys.concat(page.keys);

@@ -3,7 +3,8 @@ import { assert } from '@torc/base/assert';
 import { Glob } from '@torc/base/glob';
 import { COLLECTION_PAGE_VALUE_TYPE, TYPE_NAMES, type ValueType } from '@torc/base/record/value-type';
 import type { KeyVisitor, KeyWalkOptions, NextScanPageStart } from '@torc/node/store/key-walk';
-import type { RingPositionRange } from '@torc/wire/peer/listing-messages';
+import type { RejectedOutcome } from '@torc/ring/outcome';
+import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { KeyFilter } from '../acl/rights.ts';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -17,15 +18,16 @@ import { clampToSafeInteger } from '../values/int64.ts';
 import { isHiddenByOwnWrite, keysCreatedByOwnWrites, SCAN_FAILED_ERROR } from './listing-overlay.ts';
 import { prefersNameOrder, readWholePrefix } from './name-pages.ts';
 import { positionsMatching } from './pattern-positions.ts';
-import { type KeysPage, ScanPageBuilder } from './scan-page-builder.ts';
-import { defineAsyncCommandHandlers } from './walk.ts';
+import { type KeysPage, ScanPageBuilder, type ScanPageOptions } from './scan-page-builder.ts';
+import { defineAsyncCommandHandlers, interruptionOfWalk, MAX_RING_POSITION, MAX_WALK_MS } from './walk.ts';
 import { keyListerForCurrentTransaction, aclReadableKeyFilter, defineWholeDatabaseHandlers } from './whole-database.ts';
 
 interface ScanOptions {
   readonly cursor: number;
   count: number;
   glob: Glob | undefined;
-  positions: RingPositionRange;
+  /** The position of the hash tag with which the pattern begins. */
+  tag: number | undefined;
   /** The wanted type. `COLLECTION_PAGE_VALUE_TYPE` stands for an unknown type name, because no key has it. */
   type: ValueType | undefined;
   readonly isVisible: KeyFilter | undefined;
@@ -33,14 +35,15 @@ interface ScanOptions {
 
 export const DEFAULT_KEYS_PER_SCAN_PAGE = 10;
 
-/** The maximum number of live keys that one page examines. COUNT is only a hint, so larger values are clamped. */
-export const MAX_KEYS_PER_SCAN_PAGE = 10_000;
+/** A read ends after this many bytes of keys. */
+const MAX_READ_BYTES: number = 1024 * 1024;
 
-/** A page ends after this many bytes of keys. */
-const MAX_BYTES: number = 1024 * 1024;
+/** The round trip for a page takes about as long as reading this many keys. */
+const PAGE_COST_KEYS = 100;
 
 const END: KeysPage = { cursor: 0, keys: [] };
 
+const INVALID_CURSOR = 'ERR invalid cursor';
 const FORGOTTEN_CURSOR = 'ERR the scan cursor has expired, probably because the node restarted: start again';
 
 export const scan: CommandTableRow = {
@@ -73,64 +76,117 @@ export const torcScan: CommandTableRow = {
 async function scanPage(call: Call, isExact: boolean): Promise<ReplyRenderer> {
   const asked = parse(call);
   if (typeof asked === 'string') return renderError(asked);
-  // SCAN never returns a cursor above 2^53. Treat such a cursor as the end of the scan.
-  if (!Number.isSafeInteger(asked.cursor)) return render(END);
-  const whole = mayReturnWholePrefix(call, asked) ? await wholePrefixReply(call, asked, isExact) : undefined;
-  if (whole !== undefined) return whole;
-  const builder = new ScanPageBuilder(asked.cursor, asked.count, !isExact, asked.positions.from);
+  // No page has a cursor above 2^53. Redis accepts one, so SCAN treats it as the end.
+  if (!Number.isSafeInteger(asked.cursor)) return isExact ? renderError(INVALID_CURSOR) : render(END);
   const { db, ringHost } = call;
-  if (ringHost !== undefined) return scanRing(call, ringHost, asked, builder, isExact);
+  const reply = new ScanReply(call, asked, { mayBeShort: !isExact, isLocal: ringHost === undefined });
+  const { builder } = reply;
+  const ordered = mayUseNameOrder(call, asked, builder) ? await pageOfPrefix(call, asked, builder, isExact) : undefined;
+  if (ordered !== undefined) return 'outcome' in ordered ? renderRejectedRequest(ordered) : render(ordered);
+  if (ringHost !== undefined) return scanRing(call, ringHost, asked, reply, isExact);
   if (isExact && call.server.scanCursors.isForgotten(db, builder.cursor)) return renderError(FORGOTTEN_CURSOR);
-  let page: KeysPage | undefined;
-  while (page === undefined) {
-    const keys: Uint8Array[] = [];
-    const end = await call.node.keys(db, localRange(call, asked, builder), collector(asked, keys));
-    page = builder.add({ cursor: cursorAfter(call, end), keys });
+  for (;;) {
+    const read = new LocalRead(asked);
+    const end = await call.node.keys(db, localRange(call, asked, builder), read.visit);
+    const page = builder.add({ cursor: cursorAfter(call, end), keys: read.keys }, read.examined);
+    if (page !== undefined) return reply.endingWith(page);
   }
-  return render(page);
 }
 
-/** A script must also see its own writes, and often cannot take more keys at once than it has asked for. */
-function mayReturnWholePrefix(call: Call, { cursor, glob }: ScanOptions): boolean {
-  if (cursor !== 0 || glob === undefined || call.origin.crossSlot !== undefined) return false;
-  return prefersNameOrder(call, glob.literalPrefix());
+/** A script must also see its own writes. */
+function mayUseNameOrder(call: Call, { cursor, glob, tag }: ScanOptions, builder: ScanPageBuilder): boolean {
+  if (glob === undefined || call.origin.crossSlot !== undefined) return false;
+  if (cursor === 0) return prefersNameOrder(call, glob.literalPrefix());
+  const hasIndex = tag === undefined && builder.isAtGroup && call.node.engine.parts.keyIndex.has(call.db);
+  return hasIndex && prefersNameOrder(call, glob.literalPrefix());
 }
 
-async function wholePrefixReply(call: Call, asked: ScanOptions, isExact: boolean): Promise<ReplyRenderer | undefined> {
-  const prefix = (asked.glob as Glob).literalPrefix();
-  const scope = isExact ? undefined : call.ringHost?.scanScope?.of(call.db);
-  const keys = await readWholePrefix(call, { prefix, type: asked.type, isWanted: scope });
-  if (keys === undefined || 'outcome' in keys) return keys && renderRejectedRequest(keys);
-  return render({ cursor: 0, keys: keys.filter((key) => isWanted(asked, key, 0, key.length)) });
+/**
+ * Resolves to `undefined` if a scan is needed, or is cheaper. A cursor is a position, so each page reads the whole
+ * prefix. All pages of P keys then cost P * P / COUNT, and those of a scan `PAGE_COST_KEYS` and COUNT each.
+ */
+async function pageOfPrefix(
+  call: Call,
+  asked: ScanOptions,
+  builder: ScanPageBuilder,
+  isExact: boolean,
+): Promise<KeysPage | RejectedOutcome | undefined> {
+  const { count, glob, tag, type } = asked;
+  const breakEven = tag === undefined ? Math.sqrt(call.node.engine.keyCount(call.db) * (count + PAGE_COST_KEYS)) : 0;
+  const isInScope = isExact ? undefined : call.ringHost?.scanScope?.of(call.db);
+  const listing = { prefix: (glob as Glob).literalPrefix(), type, isWanted: isInScope };
+  const all = await readWholePrefix(call, listing, Math.ceil(Math.max(count, PAGE_COST_KEYS, breakEven)));
+  if (all === undefined || 'outcome' in all) return all;
+  const keys = all.filter((key) => isWanted(asked, key, 0, key.length));
+  if (tag === undefined) return builder.takeFrom(keys);
+  return keys.length <= count ? { cursor: 0, keys } : undefined;
 }
 
 async function scanRing(
   call: Call,
   { ring, scanScope }: RingAccess,
   asked: ScanOptions,
-  builder: ScanPageBuilder,
+  reply: ScanReply,
   isExact: boolean,
 ): Promise<ReplyRenderer> {
-  const {
-    positions: { to },
-    type,
-  } = asked;
+  const { builder } = reply;
+  const { tag: to, type } = asked;
   const isForScript = call.origin.crossSlot !== undefined;
   const scope = isExact || isForScript ? undefined : scanScope?.of(call.db);
   const request = { bucket: call.db, level: scanConsistencyLevelOf(call), to, isWanted: scope, type, isExact };
-  let page: KeysPage | undefined;
-  while (page === undefined) {
+  const isListed = (key: Uint8Array): boolean => isWanted(asked, key, 0, key.length);
+  for (const endMs = ring.monotonicMs() + MAX_WALK_MS; ; ) {
     const scanned = await ring.scan({ ...request, cursor: builder.cursor, count: builder.count });
     if (scanned.outcome === 'rejected') {
       if (isForScript && scanned.code !== 'bad-cursor') throw new TorcLimitError(SCAN_FAILED_ERROR);
       return renderRejectedRequest(scanned);
     }
-    page = builder.add(scanned);
+    const keys = scanned.keys.filter((key) => isListed(key) && !isHiddenByOwnWrite(call, key, type));
+    const mustEnd = scanned.hasFailed || interruptionOfWalk(call, ring, endMs) !== undefined;
+    const page = builder.add({ cursor: scanned.cursor, keys }, mustEnd ? Infinity : scanned.keys.length);
+    if (page === undefined) continue;
+    const created = page.cursor === 0 ? keysCreatedByOwnWrites(call, type).filter(isListed) : [];
+    return reply.endingWith({ cursor: page.cursor, keys: page.keys.concat(created) });
   }
-  const stored = page.keys.filter((key) => !isHiddenByOwnWrite(call, key, type));
-  const created = page.cursor === 0 ? keysCreatedByOwnWrites(call, type) : [];
-  const keys = [...stored, ...created].filter((key) => isWanted(asked, key, 0, key.length));
-  return render({ cursor: page.cursor, keys });
+}
+
+/** The keys of all reads but the last are encoded as they are found, so that the last turn only copies bytes. */
+class ScanReply {
+  readonly builder: ScanPageBuilder;
+  readonly #maxKeys: number;
+  #roomBytes: number;
+  #encoded: ReplyBuffer | undefined;
+  #count = 0;
+
+  constructor({ node, keyspace, session }: Call, { cursor, count, tag }: ScanOptions, options: ScanPageOptions) {
+    this.builder = new ScanPageBuilder(cursor, count, { ...options, tag, accept: (keys) => this.#accept(keys) });
+    this.#maxKeys = node.limits.listedKeys;
+    // The reply of a transaction or script may have to fit into a message between nodes.
+    this.#roomBytes = node.limits.listedKeyBytes / (keyspace.isAtomic || session.isScript ? 2 : 1);
+  }
+
+  endingWith(page: KeysPage): ReplyRenderer {
+    const encoded = this.#encoded;
+    if (encoded === undefined) return render(page);
+    for (const key of page.keys) encoded.bulk(key, 0, key.length);
+    const whole = new ReplyBuffer();
+    whole.array(2);
+    whole.text(String(page.cursor));
+    whole.array(this.#count + page.keys.length);
+    whole.append(encoded);
+    return (reply) => {
+      reply.reserveValues(whole.end);
+      reply.append(whole);
+    };
+  }
+
+  #accept(keys: readonly Uint8Array[]): boolean {
+    for (const key of keys) this.#roomBytes -= key.length;
+    if (this.#roomBytes <= 0 || this.#count + keys.length >= this.#maxKeys) return false;
+    for (const key of keys) (this.#encoded ??= new ReplyBuffer()).bulk(key, 0, key.length);
+    this.#count += keys.length;
+    return true;
+  }
 }
 
 function render({ cursor, keys }: KeysPage): ReplyRenderer {
@@ -142,41 +198,45 @@ function isWanted({ glob, isVisible }: ScanOptions, bytes: Uint8Array, start: nu
 }
 
 function* scanInTransaction(call: Call): TimeSlicedSteps {
-  const { reply } = call;
   const asked = parse(call);
-  if (typeof asked === 'string') return reply.error(asked);
-  const builder = new ScanPageBuilder(asked.cursor, asked.count, true, asked.positions.from);
-  let page = Number.isSafeInteger(asked.cursor) ? undefined : END;
-  while (page === undefined) {
-    const keys: Uint8Array[] = [];
-    const end = yield* keyListerForCurrentTransaction(call).list(
-      localRange(call, asked, builder),
-      collector(asked, keys),
-    );
-    page = builder.add({ cursor: cursorAfter(call, end), keys });
+  if (typeof asked === 'string') return call.reply.error(asked);
+  if (!Number.isSafeInteger(asked.cursor)) return render(END)(call.reply);
+  const reply = new ScanReply(call, asked, { mayBeShort: true, isLocal: true });
+  for (const { builder } = reply; ; yield) {
+    const read = new LocalRead(asked);
+    const end = yield* keyListerForCurrentTransaction(call).list(localRange(call, asked, builder), read.visit);
+    const page = builder.add({ cursor: cursorAfter(call, end), keys: read.keys }, read.examined);
+    if (page !== undefined) return reply.endingWith(page)(call.reply);
   }
-  render(page)(reply);
 }
 
 function localRange(
   { db, server }: Call,
-  { positions }: ScanOptions,
+  { tag = MAX_RING_POSITION }: ScanOptions,
   { cursor, count }: ScanPageBuilder,
 ): KeyWalkOptions {
   const start = server.scanCursors.start(db, cursor);
   assert(start !== undefined, 'a cursor below 2^53 has a position');
   // The cursor of a scan with another pattern may lie beyond the positions of this one.
-  return { from: start.position, to: Math.max(positions.to, start.position), afterKey: start.behind, maxKeys: count };
+  return { from: start.position, to: Math.max(tag, start.position), afterKey: start.behind, maxKeys: count };
 }
 
-/** Returns a visitor that adds copies of the wanted keys to `keys`. */
-function collector(asked: ScanOptions, keys: Uint8Array[]): KeyVisitor {
-  let foundBytes = 0;
-  return ({ bytes, start, end }, type) => {
-    if ((asked.type ?? type) !== type || !isWanted(asked, bytes, start, end)) return false;
-    keys.push(bytes.slice(start, end));
-    foundBytes += end - start;
-    return foundBytes >= MAX_BYTES;
+/** Collects copies of the wanted keys of one read. */
+class LocalRead {
+  readonly keys: Uint8Array[] = [];
+  examined = 0;
+  readonly #asked: ScanOptions;
+  #bytes = 0;
+
+  constructor(asked: ScanOptions) {
+    this.#asked = asked;
+  }
+
+  readonly visit: KeyVisitor = ({ bytes, start, end }, type) => {
+    this.examined += 1;
+    if ((this.#asked.type ?? type) !== type || !isWanted(this.#asked, bytes, start, end)) return false;
+    this.keys.push(bytes.slice(start, end));
+    return (this.#bytes += end - start) >= MAX_READ_BYTES;
   };
 }
 
@@ -189,12 +249,12 @@ function cursorAfter({ db, server: { scanCursors } }: Call, end: NextScanPageSta
 function parse(call: Call): ScanOptions | string {
   const { args } = call;
   const cursor = parseCursorArg(call, 1);
-  if (cursor === undefined) return 'ERR invalid cursor';
+  if (cursor === undefined) return INVALID_CURSOR;
   const asked: ScanOptions = {
     cursor,
     count: DEFAULT_KEYS_PER_SCAN_PAGE,
     glob: undefined,
-    positions: positionsMatching(undefined),
+    tag: undefined,
     type: undefined,
     isVisible: aclReadableKeyFilter(call),
   };
@@ -204,11 +264,12 @@ function parse(call: Call): ScanOptions | string {
       const count = call.int64(at + 1);
       if (count === undefined) return NOT_AN_INTEGER;
       if (count < 1) return SYNTAX_ERROR;
-      asked.count = Math.min(MAX_KEYS_PER_SCAN_PAGE, clampToSafeInteger(count));
+      asked.count = clampToSafeInteger(count);
     } else if (call.isWord(at, 'match')) {
       const glob = new Glob(args.bytes.slice(args.starts[at + 1], args.ends[at + 1]));
       asked.glob = glob.isAll ? undefined : glob;
-      asked.positions = positionsMatching(glob);
+      const { from, to } = positionsMatching(glob);
+      asked.tag = from === to ? from : undefined;
     } else if (call.isWord(at, 'type')) {
       asked.type = valueTypeArg(call, at + 1) ?? COLLECTION_PAGE_VALUE_TYPE;
     } else return SYNTAX_ERROR;

@@ -20,7 +20,7 @@ function readerOf(names: readonly string[], positionOf = (key: Buffer) => ringPo
 }
 
 function pageOf(read: Reader, cursor: number, count: number): KeysPage {
-  const builder = new ScanPageBuilder(cursor, count, true);
+  const builder = new ScanPageBuilder(cursor, count, { mayBeShort: true });
   let page: KeysPage | undefined;
   while (page === undefined) page = builder.add(read(builder.cursor, builder.count));
   return page;

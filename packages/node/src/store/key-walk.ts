@@ -17,11 +17,10 @@ export const MAX_DEAD_RECORDS_PER_PAGE = 16_384;
 /** Records between yields to the event loop. */
 const PAUSE_EVERY = 512;
 
-/**
- * Maximum number of records that a scan reads beyond its page limit, so that keys with the same ring position stay on
- * one page.
- */
-export const MAX_SCAN_PAGE_OVERSHOOT_RECORDS = 64;
+/** Returns how many records a scan reads beyond its page limit, so that the keys of a position stay on one page. */
+export function maxOvershootOf(from: number, to: number): number {
+  return from === to ? 0 : 64;
+}
 
 export interface KeyWalkOptions {
   /** The range of positions to read, inclusive. */
@@ -33,8 +32,7 @@ export interface KeyWalkOptions {
    */
   readonly afterKey?: Uint8Array | undefined;
   /**
-   * The number of live keys to examine for one page, or Infinity to read the whole range. Up to
-   * `MAX_SCAN_PAGE_OVERSHOOT_RECORDS` more records are read, so that keys with the same ring position stay on one page.
+   * The number of live keys to examine for one page, or Infinity to read the whole range. See `maxOvershootOf`.
    */
   readonly maxKeys: number;
   /** Called for each expired key that is still stored. */
@@ -79,7 +77,7 @@ export async function walkKeys(
       const verdict =
         hasValue && visit(walk.key, visibleTypeOf(winningSiblingType(walk.recordBytes, walk.recordStart)));
       const wantsNoMore = typeof verdict === 'boolean' ? verdict : await verdict;
-      if (wantsNoMore || Math.max(live - maxKeys, dead - maxDead) >= MAX_SCAN_PAGE_OVERSHOOT_RECORDS)
+      if (wantsNoMore || Math.max(live - maxKeys, dead - maxDead) >= maxOvershootOf(from, to))
         return { place: walk.place() };
       if ((live + dead) % PAUSE_EVERY === 0) await engine.pause();
     }

@@ -8,7 +8,7 @@ import { type ValueType, visibleTypeOf } from '@torc/base/record/value-type';
 import type { Engine } from '@torc/storage/engine';
 import { type EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import {
-  MAX_SCAN_PAGE_OVERSHOOT_RECORDS,
+  maxOvershootOf,
   type KeyVisitor,
   type NextScanPageStart,
   type KeyWalkOptions,
@@ -108,7 +108,7 @@ export class TransactionKeyLister {
         else live += 1;
         if (
           (type !== undefined && visit(key, type)) ||
-          Math.max(live - maxKeys, dead - maxDead) >= MAX_SCAN_PAGE_OVERSHOOT_RECORDS
+          Math.max(live - maxKeys, dead - maxDead) >= maxOvershootOf(from, to)
         ) {
           return { place: { position: last, key: key.bytes.slice(key.start, key.end) } };
         }

@@ -14,10 +14,7 @@ import { deleteExpiredKey, NOT_HERE, SourceCheck, type SourceDeps } from './sour
 import type { TagKeys, TagReadAhead } from './tag-read-ahead.ts';
 
 export const KEY_SCAN_PAGE_BYTES: number = 1024 * 1024;
-/**
- * A page may have this many keys even if fewer were requested, rather than end inside a hash tag. The next page would
- * have to read that tag again.
- */
+/** A page across positions takes a hash tag of up to this many keys whole. A larger one gets pages of its own. */
 const TAG_KEYS = 1024;
 /** Maximum records examined per page, live or not. */
 const PAGE_RECORDS = 16_384;
@@ -39,24 +36,40 @@ export interface KeyScanDeps extends SourceDeps {
 }
 
 export async function listKeys(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
-  const { node, tags } = deps;
+  const { node } = deps;
   for (let flush; (flush = node.keyLocks.barrierOf(ask.bucket)) !== undefined; ) await flush.waited;
   const check = new SourceCheck(deps, ask);
   if (!check.begin()) return NOT_HERE;
-  const answer = await node.whileOpen(
-    ask.place === 0 ? walkPage(deps, ask, deadlineMs) : continueTag(deps, ask, deadlineMs),
-  );
+  const answer = await node.whileOpen(readPage(deps, ask, deadlineMs));
   if (answer.kind !== 'listed-keys') return answer;
-  const last = Math.floor(((answer.next || END_CURSOR) - 1) / CURSORS_PER_RING_POSITION);
-  if (ask.place === 0) tags.drop(ask.bucket, ask.ranges[0]?.from ?? 0, last);
-  return (await check.confirm(deadlineMs, last)) ? answer : NOT_HERE;
+  return (await check.confirm(deadlineMs, lastPositionBefore(answer.next))) ? answer : NOT_HERE;
 }
 
-/** Returns a page that begins inside a hash tag, and ends with that tag at the latest. */
-async function continueTag(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
+async function readPage(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
+  const from = ask.ranges[0]?.from ?? 0;
+  if (ask.place > 0) return pageInTag(deps, ask, from, deadlineMs);
+  const walked = from === ask.ranges.at(-1)?.to ? from : await walkPage(deps, ask, deadlineMs);
+  if (typeof walked === 'number') {
+    deps.tags.drop(ask.bucket, from, walked);
+    return pageInTag(deps, ask, walked, deadlineMs);
+  }
+  if (walked.kind === 'listed-keys') deps.tags.drop(ask.bucket, from, lastPositionBefore(walked.next));
+  return walked;
+}
+
+function lastPositionBefore(next: number): number {
+  return Math.floor(((next || END_CURSOR) - 1) / CURSORS_PER_RING_POSITION);
+}
+
+/** Returns a page that ends with a hash tag at the latest. */
+async function pageInTag(
+  deps: KeyScanDeps,
+  ask: ListKeysRequest,
+  position: number,
+  deadlineMs: number,
+): Promise<ReplyBody> {
   const { clock, leaders, tags } = deps;
   const { bucket, limit } = ask;
-  const position = ask.ranges[0]?.from ?? 0;
   const first = firstCursorAtRingPosition(position);
   const partition = leaders.partitions.at(bucket, position) ?? 0;
   const type = ask.kind === 'list-keys' ? undefined : ask.type;
@@ -65,19 +78,12 @@ async function continueTag(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: 
   const list = tags.find(tag, ask.place) ?? tags.create(tag, ask.place, clock.monotonicMs());
   const isNew = !list.isComplete;
   if (isNew && !(await readTag(deps, ask, list, deadlineMs))) return EXPIRED;
-  const page = new KeyPage(Math.max(limit, TAG_KEYS), KEY_SCAN_PAGE_BYTES);
-  let { place } = ask;
-  while (place < list.endPlace && page.next === END_CURSOR && page.length < Math.max(limit, TAG_KEYS)) {
-    place = list.visitGroup(place, (keyPlace, key) => {
-      if (first + keyPlace < page.next) page.add(first + keyPlace, key);
-    });
-  }
-  const keys = page.finish();
+  const { keys, nextPlace } = list.page(ask.place, limit, KEY_SCAN_PAGE_BYTES);
   if (keys.length > PEER_LIMITS.pageEntries) return TOO_LARGE;
-  const next = Math.min(first + place, page.next);
-  if (isNew && next === first + list.endPlace) tags.remove(list);
+  if (isNew && nextPlace === list.endPlace) tags.remove(list);
   list.usedMs = clock.monotonicMs();
-  return { kind: 'listed-keys', keys, next: next % END_CURSOR };
+  const isAtEnd = nextPlace === CURSORS_PER_RING_POSITION && position === ask.ranges.at(-1)?.to;
+  return { kind: 'listed-keys', keys, next: isAtEnd ? 0 : first + nextPlace };
 }
 
 /** Resolves to false if the deadline has passed. */
@@ -85,6 +91,7 @@ async function readTag(deps: KeyScanDeps, ask: ListKeysRequest, list: TagKeys, d
   const { clock, cursors, node } = deps;
   const { bucket, position } = list.tag;
   const [snapshot, wallMs] = [node.engine.snapshots.takeForListing(), node.wallMs()];
+  deps.tags.filling.add(list);
   try {
     const range = keyRangeOfRingPositions(bucket, position, position);
     const walk = RecordWalk.overKeys(node.engine, snapshot, range);
@@ -94,12 +101,15 @@ async function readTag(deps: KeyScanDeps, ask: ListKeysRequest, list: TagKeys, d
       if (place >= list.firstPlace && place < list.endPlace && isLive(deps, ask, walk, wallMs))
         list.add(place, walk.key);
       if ((records += 1) % PAUSE_EVERY !== 0) continue;
+      deps.tags.shrink();
       await node.engine.pause();
       if (clock.monotonicMs() >= deadlineMs) return false;
     }
+    deps.tags.shrink();
     list.isComplete = true;
     return true;
   } finally {
+    deps.tags.filling.delete(list);
     snapshot.close();
   }
 }
@@ -116,7 +126,8 @@ function mayBeListed(ask: ListKeysRequest, { recordBytes, recordStart }: RecordW
   return ask.kind === 'list-keys' || ask.type === visibleTypeOf(winningSiblingType(recordBytes, recordStart));
 }
 
-async function walkPage(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
+/** Resolves to a position if the page would begin with a large hash tag there. */
+async function walkPage(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody | number> {
   const { clock, cursors, node } = deps;
   const { bucket, limit, ranges } = ask;
   const page = new KeyPage(Math.max(limit, TAG_KEYS), KEY_SCAN_PAGE_BYTES);
@@ -125,7 +136,7 @@ async function walkPage(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: num
     return { kind: 'listed-keys', keys, next: Math.min(next, page.next) % END_CURSOR };
   };
   const last = ranges.at(-1)?.to ?? 0;
-  let [records, position, emptyBelow] = [0, -1, 0];
+  let [records, position, emptyBelow, tagKeys, keysBefore] = [0, -1, 0, 0, 0];
   const isFull = (): boolean => page.length >= limit || page.next < END_CURSOR || records >= PAGE_RECORDS;
   const [snapshot, wallMs] = [node.engine.snapshots.takeForListing(), node.wallMs()];
   try {
@@ -142,9 +153,13 @@ async function walkPage(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: num
         }
         if (records > 0 && walk.key.position !== position && isFull())
           return listed(firstCursorAtRingPosition(walk.key.position));
-        position = walk.key.position;
+        if (walk.key.position !== position) [position, tagKeys, keysBefore] = [walk.key.position, 0, page.length];
         const cursor = mayBeListed(ask, walk) ? cursors.of(walk.key) : -1;
         if (cursor >= 0 && cursor < page.next && isLive(deps, ask, walk, wallMs)) page.add(cursor, walk.place().key);
+        if (cursor >= 0 && (tagKeys += 1) > Math.max(limit, TAG_KEYS)) {
+          page.endAt(firstCursorAtRingPosition(position));
+          return keysBefore === 0 ? position : listed(END_CURSOR);
+        }
         records += 1;
         if (records % PAUSE_EVERY !== 0) continue;
         if (page.length > 2 * PEER_LIMITS.pageEntries) return TOO_LARGE;

@@ -29,6 +29,13 @@ export class KeyPage {
     if (this.length > 2 * this.#maxKeys || this.bytes > 2 * this.#maxBytes) this.#trim();
   }
 
+  /** Drops the keys from a cursor on. */
+  endAt(next: number): void {
+    this.next = Math.min(this.next, next);
+    this.#entries = this.#entries.filter(({ cursor }) => cursor < this.next);
+    this.bytes = this.#entries.reduce((sum, { key }) => sum + key.length, 0);
+  }
+
   /** Returns the page's keys in insertion order. */
   finish(): Uint8Array[] {
     this.#trim();
@@ -40,6 +47,7 @@ export class KeyPage {
    * at the lowest page boundary are always kept, so that every page advances the scan.
    */
   #trim(): void {
+    if (this.length <= this.#maxKeys && this.bytes <= this.#maxBytes) return;
     const sorted = this.#entries.toSorted((a, b) => a.cursor - b.cursor);
     const first = pageBoundaryOf(sorted[0]?.cursor ?? 0);
     let bytes = 0;
@@ -47,9 +55,6 @@ export class KeyPage {
       bytes += key.length;
       return (at >= this.#maxKeys || bytes > this.#maxBytes) && pageBoundaryOf(cursor) !== first;
     });
-    if (beyond === undefined) return;
-    this.next = pageBoundaryOf(beyond.cursor);
-    this.#entries = this.#entries.filter(({ cursor }) => cursor < this.next);
-    this.bytes = this.#entries.reduce((sum, { key }) => sum + key.length, 0);
+    if (beyond !== undefined) this.endAt(pageBoundaryOf(beyond.cursor));
   }
 }

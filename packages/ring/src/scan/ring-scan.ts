@@ -53,6 +53,8 @@ export interface ScannedKeys {
   readonly cursor: number;
   /** The page's keys, ordered by ring position. The list may be empty even if the scan is not complete. */
   readonly keys: readonly Uint8Array[];
+  /** Whether the page ends early, at a partition that could not be read. */
+  readonly hasFailed: boolean;
 }
 
 interface Page {
@@ -62,8 +64,6 @@ interface Page {
    * cursor.
    */
   readonly next: number;
-  /** Whether some node's reply ended before the last of the partitions queried in this scan round. */
-  readonly isCut?: boolean;
   /** A failure that a retry would not fix. */
   readonly failure?: RejectedOutcome | undefined;
 }
@@ -98,20 +98,14 @@ export class RingScan {
       if ('outcome' in page) {
         if (cursor === operation.cursor) return page;
         // Return the keys found so far. The caller will get the failure when it requests the next page.
-        break;
+        return { outcome: 'scanned', cursor, keys, hasFailed: true };
       }
       keys.push(...page.keys);
       cursor = page.next;
       const bytes = keys.reduce((sum, key) => sum + key.length, 0);
-      if (
-        cursor === END_CURSOR ||
-        (page.isCut === true && keys.length >= count / 2) ||
-        keys.length >= count ||
-        bytes >= KEY_SCAN_PAGE_BYTES / 2
-      )
-        break;
+      if (cursor === END_CURSOR || keys.length >= count || bytes >= KEY_SCAN_PAGE_BYTES / 2) break;
     }
-    return { outcome: 'scanned', cursor: cursor % END_CURSOR, keys };
+    return { outcome: 'scanned', cursor: cursor % END_CURSOR, keys, hasFailed: false };
   }
 
   /** Queries the next partitions for keys, and retries until the scan has advanced past its cursor or has failed. */
@@ -140,6 +134,7 @@ export class RingScan {
     const pages = await Promise.all(shares.map((share) => this.#list(share, limit, operation)));
     const end = after > last ? END_CURSOR : firstCursorAtRingPosition(after);
     const next = Math.min(end, ...pages.map((page) => page.next));
+    if (pages.length === 1) return { ...(pages[0] as Page), next };
     const keys = pages
       .flatMap((page) => page.keys.map((key) => new EngineKey().pointAt(bucket, key, 0, key.length)))
       .filter((key) => cursors.of(key) < next)
@@ -147,7 +142,6 @@ export class RingScan {
     return {
       keys: keys.map(({ bytes }) => bytes),
       next,
-      isCut: next < end,
       failure: pages[0]?.failure,
     };
   }

@@ -7,20 +7,23 @@
  *    accepts any replica, a scan may enter the tag on another node, and the list is then one more kind of stale copy.
  * 2. A list has all keys of a range of places. If the tag is too large, that range ends early.
  */
-import { readU32 } from '@torc/base/bytes';
+import { copyBytes, readU32 } from '@torc/base/bytes';
 import { ByteWriter } from '@torc/base/byte-writer';
 import type { EngineKey } from '@torc/storage/key';
-import { CURSORS_PER_RING_POSITION } from './cursor.ts';
+import { CURSORS_PER_RING_POSITION, pageBoundaryOf } from './cursor.ts';
 
-const MAX_LISTS = 4;
-const MAX_LIST_BYTES: number = 8 * 1024 * 1024;
+const MAX_LISTS = 64;
+/** The size of all lists together. */
+const MAX_BYTES: number = 32 * 1024 * 1024;
 const IDLE_MS = 10_000;
 
-/** The keys are grouped by place, which saves sorting them. */
+/** The keys are grouped by place, and a group is sorted when a page reaches it. */
 const GROUPS = 1024;
 const PLACES_PER_GROUP = CURSORS_PER_RING_POSITION / GROUPS;
 
-const NO_KEYS = new ByteWriter(0);
+/** An entry has its place and the key's length, and then the key. */
+const ENTRY_HEADER_BYTES = 8;
+const OFFSETS: number = 2 ** 31;
 
 export interface TagIdentity {
   readonly bucket: number;
@@ -34,9 +37,10 @@ export class TagKeys {
   readonly firstPlace: number;
   isComplete = false;
   usedMs = 0;
+  bytes = 0;
   readonly #groups: (ByteWriter | undefined)[] = [];
   #endGroup = GROUPS;
-  #bytes = 0;
+  #sorted: { readonly group: ByteWriter; readonly entries: Float64Array } | undefined;
 
   constructor(tag: TagIdentity, firstPlace: number) {
     this.tag = tag;
@@ -50,34 +54,64 @@ export class TagKeys {
 
   add(place: number, { bytes, start, end }: EngineKey): void {
     const group = (this.#groups[Math.floor(place / PLACES_PER_GROUP)] ??= new ByteWriter(0));
-    this.#bytes -= group.bytes.length;
+    this.bytes -= group.bytes.length;
     group.u32(place);
     group.u32(end - start);
-    group.raw(bytes.subarray(start, end));
-    this.#bytes += group.bytes.length;
-    while (this.#bytes > MAX_LIST_BYTES && this.endPlace - PLACES_PER_GROUP > this.firstPlace) {
-      this.#endGroup -= 1;
-      this.#bytes -= this.#groups[this.#endGroup]?.bytes.length ?? 0;
-      this.#groups[this.#endGroup] = undefined;
-    }
+    const at = group.grow(end - start);
+    copyBytes(bytes, start, end, group.bytes, at);
+    this.bytes += group.bytes.length;
   }
 
-  /** Visits the keys from `place` to the end of its group, and returns the first place of the next group. */
-  visitGroup(place: number, visit: (place: number, key: Uint8Array) => void): number {
-    const group = Math.floor(place / PLACES_PER_GROUP);
-    const { bytes, end } = this.#groups[group] ?? NO_KEYS;
-    for (let at = 0; at < end; ) {
-      const [keyPlace, start] = [readU32(bytes, at), at + 8];
-      at = start + readU32(bytes, at + 4);
-      if (keyPlace >= place) visit(keyPlace, bytes.subarray(start, at));
+  /** Whether the list has a group that `dropLastGroup` may take. It keeps its first, so that a scan advances. */
+  get mayShrink(): boolean {
+    return this.endPlace - PLACES_PER_GROUP > this.firstPlace;
+  }
+
+  dropLastGroup(): void {
+    this.#endGroup -= 1;
+    this.bytes -= this.#groups[this.#endGroup]?.bytes.length ?? 0;
+    this.#groups[this.#endGroup] = undefined;
+  }
+
+  /** Returns the keys from a place on. Only those of a single page boundary can exceed the limits. */
+  page(from: number, maxKeys: number, maxBytes: number): { keys: Uint8Array[]; nextPlace: number } {
+    const keys: Uint8Array[] = [];
+    let [keyBytes, boundary, keysBelow] = [0, -1, 0];
+    for (let group = Math.floor(from / PLACES_PER_GROUP); group < this.#endGroup; group += 1) {
+      const writer = this.#groups[group];
+      if (writer === undefined) continue;
+      for (const entry of this.#entriesOf(writer)) {
+        const place = Math.floor(entry / OFFSETS);
+        if (place < from) continue;
+        if (pageBoundaryOf(place) !== boundary) [boundary, keysBelow] = [pageBoundaryOf(place), keys.length];
+        if (keysBelow > 0 && (keys.length >= maxKeys || keyBytes >= maxBytes))
+          return { keys: keys.slice(0, keysBelow), nextPlace: boundary };
+        const start = entry - place * OFFSETS + ENTRY_HEADER_BYTES;
+        const length = readU32(writer.bytes, start - 4);
+        keys.push(writer.bytes.subarray(start, start + length));
+        keyBytes += length;
+      }
     }
-    return (group + 1) * PLACES_PER_GROUP;
+    return { keys, nextPlace: this.endPlace };
+  }
+
+  /** Returns `place * OFFSETS + offset` for each key of a group, in ascending order. */
+  #entriesOf(group: ByteWriter): Float64Array {
+    if (this.#sorted?.group === group) return this.#sorted.entries;
+    const { bytes, end } = group;
+    const found: number[] = [];
+    for (let at = 0; at < end; at += ENTRY_HEADER_BYTES + readU32(bytes, at + 4))
+      found.push(readU32(bytes, at) * OFFSETS + at);
+    this.#sorted = { group, entries: Float64Array.from(found).sort() };
+    return this.#sorted.entries;
   }
 }
 
 export class TagReadAhead {
   /** The least recently created comes first. */
   #lists: TagKeys[] = [];
+  /** A list that is being filled takes memory even if it has been dropped. */
+  readonly filling: Set<TagKeys> = new Set();
 
   find({ bucket, position, variant }: TagIdentity, place: number): TagKeys | undefined {
     return this.#lists.findLast(
@@ -97,6 +131,16 @@ export class TagReadAhead {
     list.usedMs = nowMs;
     this.#lists = [...this.#lists.slice(1 - MAX_LISTS), list];
     return list;
+  }
+
+  /** Call while a list grows. The largest lists end earlier, until all fit. */
+  shrink(): void {
+    const all = [...new Set([...this.#lists, ...this.filling])];
+    while (all.reduce((sum, { bytes }) => sum + bytes, 0) > MAX_BYTES) {
+      const [largest] = all.filter(({ mayShrink }) => mayShrink).sort((a, b) => b.bytes - a.bytes);
+      if (largest === undefined) return;
+      largest.dropLastGroup();
+    }
   }
 
   /** Call for the positions that a page has entered, before its reply. */

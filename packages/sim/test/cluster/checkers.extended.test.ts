@@ -70,7 +70,13 @@ const BUGS: readonly Bug[] = [
     name: 'a scan ends early',
     verdict: /scan .* misses/,
     levels: ['strict'],
-    plant: (mock) => mock.method(RingScan.prototype, 'page', async () => ({ outcome: 'scanned', cursor: 0, keys: [] })),
+    plant: (mock) =>
+      mock.method(RingScan.prototype, 'page', async () => ({
+        outcome: 'scanned',
+        cursor: 0,
+        keys: [],
+        hasFailed: false,
+      })),
   },
   {
     name: 'followers store nothing',

@@ -27,7 +27,6 @@ export interface Suite {
 }
 
 const MAX_SOURCES = 16_384;
-const MAX_SCAN_COUNT = 10_000;
 
 const replying = (reply: string, ...calls: string[]): Case[] => calls.map((call) => ({ call, reply }));
 const sublinear = (...calls: string[]): Case[] => calls.map((call) => ({ call, isSublinear: true }));
@@ -47,7 +46,7 @@ const strings: Suite = {
     'BITFIELD out [INCRBY u8 # 1]',
     'BITFIELD_RO k1 [GET u8 #]',
     'KEYS *',
-    ...atMost(MAX_SCAN_COUNT, 'SCAN 0 COUNT $n'),
+    'SCAN 0 COUNT $n',
     ...sublinear('RANDOMKEY'),
     { call: 'MSETNX [k# v]', before: ['DEL [k#]'], reply: '1' },
     ...['DEL [k#]', 'UNLINK [k#]'].map((call) => ({ call, before: ['MSET [k# v]'], reply: '$n' })),
@@ -68,7 +67,7 @@ const hashes: Suite = {
     'HMGET big [f#]',
     ...['HGETALL', 'HKEYS', 'HVALS'].map((name) => `${name} big`),
     'HRANDFIELD big $half WITHVALUES',
-    ...atMost(MAX_SCAN_COUNT, 'HSCAN big 0 COUNT $n'),
+    'HSCAN big 0 COUNT $n',
     ...['HEXPIRE', 'HPEXPIRE'].map((name) => `${name} copy 1000000 ${FIELDS}`),
     ...['HEXPIREAT', 'HPEXPIREAT'].map((name) => `${name} copy 1 ${FIELDS}`),
     ...['HTTL', 'HPTTL', 'HEXPIRETIME', 'HPEXPIRETIME', 'HPERSIST'].map((name) => `${name} big ${FIELDS}`),
@@ -112,7 +111,7 @@ const sets: Suite = {
     'SMEMBERS big',
     'SPOP copy $half',
     'SRANDMEMBER big -$n',
-    ...atMost(MAX_SCAN_COUNT, 'SSCAN big 0 COUNT $n'),
+    'SSCAN big 0 COUNT $n',
     'SUNION big other',
     'SINTER big big',
     'SDIFF big other',
@@ -140,7 +139,7 @@ const sortedSets: Suite = {
     'ZMPOP $n [none#] MIN',
     ...blocking('BZPOPMIN [none#] copy 1', 'BZPOPMAX [none#] copy 1'),
     'ZRANDMEMBER big $half',
-    ...atMost(MAX_SCAN_COUNT, 'ZSCAN big 0 COUNT $n'),
+    'ZSCAN big 0 COUNT $n',
     'ZUNION 2 big one',
     'ZINTER 2 big big',
     'ZDIFF 2 big one',

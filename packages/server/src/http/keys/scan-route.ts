@@ -1,6 +1,5 @@
 /** The resource `/v1/keys`: the keys of a database, page by page. */
 import { z } from '@hono/zod-openapi';
-import { MAX_KEYS_PER_SCAN_PAGE } from '@torc/commands/keys/scan';
 import type { HttpApp } from '../context.ts';
 import type { HttpExchange } from '../http-exchange.ts';
 import { DB_PARAMETER, CONSISTENCY_LEVEL_PARAMETER, numericParameter, parseQuery } from '../parameters.ts';
@@ -9,6 +8,7 @@ import { addRoute, type Route } from '../route.ts';
 import { KEYS_PATH, pathOfKey } from './key-path.ts';
 
 const DEFAULT_COUNT = 100;
+const MAX_COUNT = 10_000;
 
 export const TYPE_PARAMETER: z.ZodType<string> = z
   .enum(['string', 'hash', 'list', 'set', 'zset', 'stream'])
@@ -20,11 +20,12 @@ const QUERY = z.strictObject({
   cursor: z
     .string()
     .regex(/^[0-9]{1,16}$/)
+    .refine((text) => Number.isSafeInteger(Number(text)), 'no page has this cursor')
     .optional()
     .meta({ description: 'The cursor of the previous page.' }),
   match: z.string().optional().meta({ description: 'A pattern, as for `SCAN`.', example: 'greet*' }),
   type: TYPE_PARAMETER.optional(),
-  count: numericParameter(z.int().min(1).max(MAX_KEYS_PER_SCAN_PAGE))
+  count: numericParameter(z.int().min(1).max(MAX_COUNT))
     .optional()
     .meta({ description: `About how many keys to examine. Default: ${DEFAULT_COUNT}.`, example: 1000 }),
 });
