@@ -156,7 +156,12 @@ export class DiskReserve {
   /** Frees half of the last part too, for a caller that is about to free much more. */
   setLastPartShared(isShared: boolean): void {
     this.#isLastPartShared = isShared;
-    if (isShared) this.release();
+    try {
+      if (isShared) this.release();
+    } catch (error) {
+      // The next write that does not fit releases it.
+      if (!(error instanceof DiskError)) throw error;
+    }
   }
 
   get #keptBytes(): number {

@@ -96,6 +96,18 @@ test('a follower without a free byte starts again and again, and rebuilds its re
   assert.ok(ring.probe.counts.has('full follower: replicas cleared'));
 });
 
+test('a follower keeps its reserve while another member is away, if the data cannot fit', async () => {
+  const [ring] = await startWithFullFollower();
+  await ring.world.pass(3000);
+  await ring.stopNode('n2');
+  const write = { kind: 'write', db: 0, key: 'hinted', value: 'v', level: 'sloppy', isPlain: true } as const;
+  assert.equal((await ring.world.settle(ring.sim('n1').ask(write))).outcome, 'applied');
+  await ring.world.pass(10_000);
+  const { leaders, node } = ring.node('n3');
+  assert.deepEqual([node.engine.refusedBatches, leaders.hintCount], [0, 0]);
+  assert.ok(ring.sim('n3').disk.freeBytes() > 32 * KIB);
+});
+
 test('a full follower votes, and deletes nothing while its partition needs it', async () => {
   const [ring, values] = await startWithFullFollower();
   await deleteMost(ring, 'n1');

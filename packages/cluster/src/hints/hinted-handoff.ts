@@ -26,7 +26,7 @@ import type { RecordChangesByteRange } from '../replication/changes.ts';
 import { estimateMessageItemBytes } from '../replication/codec/message-size.ts';
 import type { LeaderState } from '../replication/leader/leader-state.ts';
 import type { Leader } from '../replication/leader/leader.ts';
-import type { RequestId, Hint, HintMessage } from '../replication/messages.ts';
+import { type RequestId, type Hint, type HintMessage, NO_ROOM_FLAG } from '../replication/messages.ts';
 import { logPositionOf } from '../replication/persisted-state.ts';
 import { comparePositions, ZERO_POSITION, type LogPosition } from '../replication/position.ts';
 import type { ReplicationProtocolContext } from '../replication/protocol-context.ts';
@@ -256,8 +256,9 @@ export class HintedHandoff {
   }
 
   onMessage(from: number, { keep, kept, give, taken }: HintMessage): void {
-    const { horizon, outbox } = this.#context;
-    for (const hint of keep) {
+    const { horizon, node, outbox } = this.#context;
+    // A node without room would hold these hints until it has caught up.
+    for (const hint of this.#context.hasCondition(node, NO_ROOM_FLAG) ? [] : keep) {
       const isTooOld = hint.stamp < Math.max(horizon.own, this.#startStamp);
       if (isTooOld && this.#held.get(hint.id) === undefined) continue;
       this.#storeLocally(hint);
@@ -448,7 +449,8 @@ export class HintedHandoff {
     const { flaws, replicas } = this.#context;
     if (taken.size === 0) return;
     const copy = replicas.get(partition)?.copy;
-    const reached = copy && logPositionOf(copy);
+    // A replica that is `behind` serves no reads until it has all committed writes.
+    const reached = copy === undefined || copy.state === 'behind' ? undefined : logPositionOf(copy);
     for (let held = taken.first; held?.committedAt !== undefined; held = taken.first) {
       if (reached !== undefined && comparePositions(reached, held.committedAt) < 0 && !flaws.hintsLetGoEarly) return;
       this.#forget(queue, held);

@@ -388,7 +388,9 @@ export class EngineReplicaStore implements ReplicaStore {
 
   /** Whether the records of the partition, or by default of any partition, are being deleted by `clear`. */
   isClearing(partition?: number): boolean {
-    return partition === undefined ? this.#clearing.size > 0 : this.#clearing.has(partition);
+    return partition === undefined
+      ? this.#clearing.size > 0
+      : this.#clearing.has(partition) || this.dropped.hasOutdated;
   }
 
   /** Starts any postponed deletions. Call it when waiting for `isDropping` to become false. */

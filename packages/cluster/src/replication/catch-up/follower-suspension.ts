@@ -2,8 +2,8 @@
  * Suspends followers that have no disk space for more records. A suspended follower knows its leader, and so does not
  * campaign, but it gets no records and counts towards no commit.
  *
- * 1. A follower that the partition needs is never suspended. Without a majority that has free space, the full replicas
- *    go on to commit deletes.
+ * 1. A follower that the partition needs is not suspended, unless it needs a full copy that cannot fit. Without a
+ *    majority that has free space, the full replicas go on to commit deletes.
  * 2. To the follower, a suspension is a full copy that has begun but has no further pieces. Its replica stays as it
  *    was, with its log position.
  * 3. If the follower wants a rebuild, the leader *releases* the replica by beginning a copy in place. The follower may
@@ -13,7 +13,7 @@ import { isCommitted } from '../leader/commits.ts';
 import type { LeaderState } from '../leader/leader-state.ts';
 import type { Leader } from '../leader/leader.ts';
 import type { OutgoingStream } from '../leader/outgoing-stream.ts';
-import { NO_ROOM_FLAG, WANTS_REBUILD_FLAG } from '../messages.ts';
+import { NO_ROOM_FLAG, TOO_SMALL_FLAG, WANTS_REBUILD_FLAG } from '../messages.ts';
 import type { ReplicationProtocolContext } from '../protocol-context.ts';
 
 const NOTHING = new Uint8Array(0);
@@ -32,6 +32,7 @@ export class FollowerSuspension {
    * following, because the deletes free its space too.
    */
   isDue(stream: OutgoingStream, state: LeaderState, isCurrent: boolean): boolean {
+    if (!isCurrent && this.#context.hasCondition(stream.to, TOO_SMALL_FLAG)) return true;
     if (!this.#context.hasCondition(stream.to, NO_ROOM_FLAG) || !state.hasMajority) return false;
     const withRoom = this.#context.replicasWithRoom(state).filter((node) => node !== stream.to);
     return !isCurrent || withRoom.length >= state.replica.majority;

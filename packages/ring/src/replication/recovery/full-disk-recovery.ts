@@ -5,7 +5,8 @@
  * - `trying`: it catches up as usual, because the missed deletes may free enough. It waits again when room gets short.
  * - `rebuilding`: waiting has stopped freeing space. It deletes the replicas that their leaders have released.
  */
-import { DISK_FULL_FLAG, NO_ROOM_FLAG, WANTS_REBUILD_FLAG } from '@torc/cluster/replication/messages';
+import { DiskError } from '@torc/base/errors';
+import { DISK_FULL_FLAG, NO_ROOM_FLAG, TOO_SMALL_FLAG, WANTS_REBUILD_FLAG } from '@torc/cluster/replication/messages';
 import type { ReplicaMaintenance } from '@torc/cluster/replication/replica-maintenance';
 import { runInBackground } from '@torc/storage/background-errors';
 import { freeDiskBytes } from '@torc/storage/background/space-budget';
@@ -34,6 +35,13 @@ const RETRY = { firstMs: 30_000, maxMs: 3_600_000, share: 3 / 4 };
 
 type Phase = 'idle' | 'waiting' | 'trying' | 'rebuilding';
 
+interface Rebuild {
+  readonly atMs: number;
+  readonly estimatedBytes: number;
+  /** The time for which it must not be repeated. */
+  readonly delayMs: number;
+}
+
 export interface FullDiskRecoveryDeps extends PickNodeDependencies<'clock' | 'engine' | 'probe'> {
   partitions(): Partitions;
   readonly store: Pick<EngineReplicaStore, 'clear' | 'commit' | 'isClearing'>;
@@ -46,12 +54,14 @@ export class FullDiskRecovery {
   #phase: Phase = 'idle';
   #reviewMs = 0;
   #estimateMs = 0;
-  #estimatedBytes: number | undefined;
+  #estimatedBytes = 0;
+  /** The space that would be left with up-to-date replicas and no reserve, if that is known. */
+  #spareBytes: number | undefined;
   /** The room when it last grew noticeably, or when the phase began. */
   #progress = { roomBytes: 0, atMs: 0 };
   /** The partitions that the current rebuild has cleared. */
   readonly #cleared = new Set<number>();
-  #lastRebuild: { readonly estimatedBytes: number; readonly delayMs: number; readonly atMs: number } | undefined;
+  #lastRebuild: Rebuild | undefined;
 
   constructor(deps: FullDiskRecoveryDeps) {
     this.#deps = deps;
@@ -67,7 +77,8 @@ export class FullDiskRecovery {
     if (this.#deps.probe.planted('full-follower-takes-appends')) return DISK_FULL_FLAG;
     if (this.#phase === 'trying' && !this.#hasRoom(ROOM.pauses)) this.#enter('waiting', this.#deps.clock.monotonicMs());
     if (this.#phase === 'trying') return DISK_FULL_FLAG;
-    return DISK_FULL_FLAG | NO_ROOM_FLAG | (this.isRebuilding ? WANTS_REBUILD_FLAG : 0);
+    const isTooSmall = (this.#spareBytes ?? 0) < 0;
+    return DISK_FULL_FLAG | NO_ROOM_FLAG | (isTooSmall ? TOO_SMALL_FLAG : this.isRebuilding ? WANTS_REBUILD_FLAG : 0);
   }
 
   tick(maintenance: ReplicaMaintenance, nowMs: number): void {
@@ -80,21 +91,23 @@ export class FullDiskRecovery {
     const [roomBytes, reserveBytes] = [this.#roomBytes(), engine.parts.reserve.wantedBytes];
     if (roomBytes > this.#progress.roomBytes + STALL.share * reserveBytes) this.#progress = { roomBytes, atMs: nowMs };
     const stalledMs = nowMs - this.#progress.atMs;
+    // The engine accepts writes again only with this much space.
+    const fits = (this.#spareBytes ?? -1) >= RESERVE_MARGIN * reserveBytes;
     if (this.#phase === 'rebuilding') {
-      this.#clearReleased(maintenance);
+      this.#clearReleased(maintenance, nowMs);
       if (this.#deps.store.isClearing()) this.#progress.atMs = nowMs;
       else if (stalledMs >= STALL.rebuildsMs) this.#enter('waiting', nowMs);
     } else if (this.#phase === 'trying') {
-      if (!this.#fits()) this.#enter('waiting', nowMs);
-    } else if (stalledMs >= STALL.triesMs && this.#fits()) {
+      if (!fits) this.#enter('waiting', nowMs);
+    } else if (stalledMs >= STALL.triesMs && fits) {
       if (this.#hasRoom(ROOM.begins)) this.#enter('trying', nowMs);
-      else if (stalledMs >= STALL.rebuildsMs) this.#rebuildIfDue(nowMs);
+      else if (stalledMs >= STALL.rebuildsMs && this.#mayRebuild(nowMs)) this.#enter('rebuilding', nowMs);
     }
   }
 
   #onRoom(maintenance: ReplicaMaintenance, nowMs: number): void {
     if (this.#phase !== 'idle') this.#enter('idle', nowMs);
-    this.#estimatedBytes = undefined;
+    this.#spareBytes = undefined;
     if (this.#lastRebuild !== undefined && maintenance.areAllWhole) this.#lastRebuild = undefined;
   }
 
@@ -108,8 +121,16 @@ export class FullDiskRecovery {
 
   async #estimate(): Promise<void> {
     this.#estimateMs = Number.POSITIVE_INFINITY;
-    this.#estimatedBytes = await this.estimateBytes();
+    const estimatedBytes = await this.estimateBytes();
     this.#estimateMs = this.#deps.clock.monotonicMs() + ESTIMATE_MS;
+    if (estimatedBytes === undefined) return;
+    const { parts, reclaimer } = this.#deps.engine;
+    try {
+      const usableBytes = freeDiskBytes(parts.tables.disk) + parts.versionSet.liveBytes + reclaimer.logFileBytes();
+      [this.#estimatedBytes, this.#spareBytes] = [estimatedBytes, usableBytes - estimatedBytes];
+    } catch (error) {
+      if (!(error instanceof DiskError)) throw error;
+    }
   }
 
   #hasRoom(shareOfReserve: number): boolean {
@@ -121,24 +142,19 @@ export class FullDiskRecovery {
     return freeDiskBytes(parts.tables.disk) - reclaimer.unflushedBytes();
   }
 
-  /** Whether the engine would accept writes again if it stored only the current records. */
-  #fits(): boolean {
-    const { parts, reclaimer } = this.#deps.engine;
-    const availableBytes = freeDiskBytes(parts.tables.disk) + parts.versionSet.liveBytes + reclaimer.logFileBytes();
-    return (this.#estimatedBytes ?? Infinity) + RESERVE_MARGIN * parts.reserve.wantedBytes <= availableBytes;
+  #mayRebuild(nowMs: number): boolean {
+    const last = this.#vainRebuild();
+    return last === undefined || nowMs >= last.atMs + last.delayMs;
   }
 
-  #rebuildIfDue(nowMs: number): void {
-    const [last, estimatedBytes = 0] = [this.#lastRebuild, this.#estimatedBytes];
-    const isRepeated = last !== undefined && estimatedBytes >= RETRY.share * last.estimatedBytes;
-    if (isRepeated && nowMs < last.atMs + last.delayMs) return;
-    const delayMs = isRepeated ? Math.min(2 * last.delayMs, RETRY.maxMs) : RETRY.firstMs;
-    this.#lastRebuild = { estimatedBytes, delayMs, atMs: nowMs };
-    this.#enter('rebuilding', nowMs);
+  /** The last rebuild, unless the estimate has fallen since. */
+  #vainRebuild(): Rebuild | undefined {
+    const last = this.#lastRebuild;
+    return last !== undefined && this.#estimatedBytes >= RETRY.share * last.estimatedBytes ? last : undefined;
   }
 
   /** A replica is cleared only while it has a leader. Without one, its records may be all that `torc recover` has. */
-  #clearReleased(maintenance: ReplicaMaintenance): void {
+  #clearReleased(maintenance: ReplicaMaintenance, nowMs: number): void {
     const { probe, store } = this.#deps;
     const released = [...this.#deps.partitions().all()]
       .map(({ partition }) => partition)
@@ -147,6 +163,10 @@ export class FullDiskRecovery {
     if (released.length === 0) return;
     for (const partition of released) maintenance.discard(partition);
     if (!store.commit()) return;
+    if (this.#cleared.size === 0) {
+      const delayMs = Math.min(2 * (this.#vainRebuild()?.delayMs ?? RETRY.firstMs / 2), RETRY.maxMs);
+      this.#lastRebuild = { estimatedBytes: this.#estimatedBytes, delayMs, atMs: nowMs };
+    }
     for (const partition of released) this.#cleared.add(partition);
     store.clear(released);
     probe.reached('full follower: replicas cleared');

@@ -28,8 +28,8 @@ export const START_DELAY_MS = 5000;
 const RECHECK_MS = 1000;
 
 /**
- * Maximum number of partitions that one operation deletes, with one flush. On a full disk, the flush may fit only
- * without all.
+ * Maximum number of partitions that one operation deletes, with one flush. A full disk has no limit, because its flush
+ * may fit only if it omits every partition.
  */
 const MAX_AT_ONCE = 64;
 
@@ -106,6 +106,11 @@ export class DroppedPartitions {
   clear(): void {
     this.#dropped.splice(this.#begun);
     for (const dropped of this.#dropped) dropped.partition = undefined;
+  }
+
+  /** Whether a deletion that began before `clear` is still running. It may cover keys of any partition. */
+  get hasOutdated(): boolean {
+    return this.#dropped.length > 0 && this.#dropped[0]?.partition === undefined;
   }
 
   has(partition: number): boolean {
