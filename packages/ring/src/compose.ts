@@ -431,7 +431,7 @@ function gossipOf(
     peers,
     boot: start.boot,
     facts: () => facts.read(),
-    onRoundTrip: (peer, ms) => slowMembers.onRoundTrip(peer, ms),
+    slowMembers,
   });
   parts.pacer.ringLoad = () => ringLoadOf(ring.topology.members.map(({ actor }) => gossip.factsIfAlive(actor)));
   return { gossip, horizon };

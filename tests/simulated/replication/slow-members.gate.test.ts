@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import {
+  lossyInterface,
   pauses,
   runBusyLeaderScenario,
   slowDisk,
@@ -22,12 +23,14 @@ test('a starved leader hands over, and leads again after it has recovered', asyn
 for (const [cause, slowdown] of [
   ['disk', slowDisk(100, 500)],
   ['network', slowInterface(200)],
+  ['loss', lossyInterface(0.3)],
 ] as const) {
-  test(`a leader with a slow ${cause} hands over, and the others know why`, async () => {
+  test(`a leader that is slow (${cause}) hands over, and the others know why`, async () => {
     const ring = await SlowMemberRing.start({ pauseMs: 200 });
     const [leader, follower] = ring.replicas;
     await ring.expectHandOver([leader], slowdown, 0);
-    assert.equal(follower.running.slowMembers.verdictOf(leader.actor)?.cause, cause);
+    const isKnown = (): boolean => follower.running.slowMembers.verdictOf(leader.actor)?.cause === cause;
+    await ring.world.until(isKnown, { withinMs: 10_000, stepMs: 250 });
     assert.deepEqual(await ring.finish(), []);
   });
 }

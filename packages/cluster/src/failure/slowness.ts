@@ -18,8 +18,9 @@ import type { ThreadWaits } from '@torc/base/ports/clock';
  * - `paused`: the percentage of the time in which the process was stopped, throttled or blocked.
  * - `cpu`: the time spent waiting for a CPU, as a percentage of the time spent running.
  * - `network`: the fastest round trip to a member in the same data centre, in ms.
+ * - `loss`: how late an answer arrives on most links, in ms. TCP turns a lost packet into such a delay.
  */
-export const SLOWNESS_CAUSES = ['disk', 'paused', 'cpu', 'network'] as const;
+export const SLOWNESS_CAUSES = ['disk', 'paused', 'cpu', 'network', 'loss'] as const;
 export type SlownessCause = (typeof SLOWNESS_CAUSES)[number];
 
 /** The shortest time that one `SlownessWindow` covers. */
@@ -28,7 +29,7 @@ export const SLOWNESS_WINDOW_MS = 900;
 /**
  * A member is slow if a delay reaches its minimum, and `FACTOR` times that of the others. Half of each keeps it slow.
  */
-const MINIMUM: Readonly<Record<SlownessCause, number>> = { paused: 20, cpu: 75, disk: 40, network: 20 };
+const MINIMUM: Readonly<Record<SlownessCause, number>> = { paused: 20, cpu: 75, disk: 40, network: 20, loss: 100 };
 const FACTOR = 4;
 
 /**
@@ -39,6 +40,8 @@ const MIN_RUN_QUEUE_SHARE = 0.25;
 const QUOTA_HEADROOM = 3;
 /** The time that a healthy disk or network may need for the log's bytes. */
 const BYTES_PER_MS = 32 * 1024;
+/** The same for the traffic ahead of a late answer. It is far lower, because a leader may saturate any link. */
+const NARROW_LINK_BYTES_PER_MS = 1024;
 /** The time that a flush or compaction may add to a sync. */
 const BACKGROUND_WRITES_MS = 100;
 
@@ -72,12 +75,21 @@ interface MeasuredSync {
   readonly isDiskBusy: boolean;
 }
 
+export interface LateAnswer {
+  /** The wait for the answer, less twice the link's usual round trip. */
+  readonly ms: number;
+  /** The traffic of this member behind which the question or the answer may have been queued. */
+  readonly bytes: number;
+}
+
 export interface SlownessWindow {
   readonly elapsedMs: number;
   readonly waits: ThreadWaits;
   readonly loggedBytes: number;
   readonly fastestSync: MeasuredSync | undefined;
   readonly fastestRoundTripMs: number | undefined;
+  /** The longest wait on each link that has answered. */
+  readonly lateAnswers: readonly LateAnswer[];
 }
 
 export interface ComparedMember {
@@ -90,14 +102,18 @@ export class SlownessJudge {
   readonly #measured = historyForEachCause();
   readonly #unexplained = historyForEachCause();
   readonly #cpuPercent = new History();
+  #previousLagMs = 0;
   #verdict: SlownessVerdict | undefined;
   #probationMs = PROBATION_MS.first;
   #lastSlowMs = Number.NEGATIVE_INFINITY;
 
   /** Call once for each window, with the other members that are up. Returns the report to gossip. */
   judge(window: SlownessWindow, others: readonly ComparedMember[], nowMs: number): SlownessReport {
-    const { cpuPool, cpuQuotaPercent, processCpuMs } = window.waits;
-    const samples = samplesOf(window);
+    const { cpuPool, cpuQuotaPercent, longestLagMs, processCpuMs } = window.waits;
+    // The window can end between a long turn and the answer that it has delayed.
+    const loss = lossSampleOf(window.lateAnswers, Math.max(longestLagMs, this.#previousLagMs));
+    const samples = { ...samplesOf(window), loss };
+    this.#previousLagMs = longestLagMs;
     const delays: Partial<Record<SlownessCause, number>> = {};
     this.#cpuPercent.add((100 * processCpuMs) / window.elapsedMs, nowMs);
     for (const cause of SLOWNESS_CAUSES) {
@@ -106,7 +122,10 @@ export class SlownessJudge {
       const { high } = this.#measured[cause];
       if (high !== undefined) delays[cause] = Math.ceil(high);
     }
-    const cause = SLOWNESS_CAUSES.find((one) => this.#isSlow(one, window.waits, others));
+    const causes = SLOWNESS_CAUSES.filter((one) => this.#isSlow(one, window.waits, others));
+    // Heavy loss delays all round trips of some windows, but only a long path delays those of every window.
+    const isLoss = causes.includes('loss') && this.#unexplained.network.recentLowest < MINIMUM.network;
+    const cause = causes.find((one) => one !== 'network' || !isLoss);
     if (cause === undefined) this.#onHealthy(nowMs);
     else this.#onSlow(cause, nowMs);
     return { delays, cpuPool, cpuQuotaPercent, ...(this.#verdict && { verdict: this.#verdict }) };
@@ -129,7 +148,7 @@ export class SlownessJudge {
 
   /** Whether the other member lacks the delay only because it has less work. */
   #hasSameLimit(cause: SlownessCause, own: ThreadWaits, other: SlownessReport): boolean {
-    if (cause === 'disk' || cause === 'network') return false;
+    if (cause !== 'cpu' && cause !== 'paused') return false;
     if (cause === 'cpu' && other.cpuPool === own.cpuPool) return true;
     if (other.cpuQuotaPercent === 0) return false;
     const isMuchLarger = own.cpuQuotaPercent > 0 && other.cpuQuotaPercent >= 2 * own.cpuQuotaPercent;
@@ -172,6 +191,11 @@ class History {
     return this.#highest(2);
   }
 
+  /** The lowest of the last four samples. */
+  get recentLowest(): number {
+    return Math.min(...this.#samples.slice(-4).map(({ value }) => value));
+  }
+
   add(value: number | undefined, nowMs: number): void {
     if (value !== undefined) this.#samples.push({ value, atMs: nowMs });
     this.#samples = this.#samples.slice(-this.#length).filter(({ atMs }) => nowMs - atMs < MAX_SAMPLE_AGE_MS);
@@ -183,11 +207,13 @@ class History {
 }
 
 function historyForEachCause(): Record<SlownessCause, History> {
-  // Pauses are remembered for longer, because even one in every few seconds causes elections.
-  return { paused: new History(16), cpu: new History(), disk: new History(), network: new History() };
+  // Pauses and losses are remembered for longer, because even one in every few seconds causes elections.
+  const [paused, loss] = [new History(16), new History(16)];
+  return { paused, loss, cpu: new History(), disk: new History(), network: new History() };
 }
 
-type Samples = Record<SlownessCause, { readonly measured: number; readonly unexplained: number } | undefined>;
+type Sample = { readonly measured: number; readonly unexplained: number } | undefined;
+type Samples = Record<Exclude<SlownessCause, 'loss'>, Sample>;
 
 function samplesOf({ elapsedMs, fastestRoundTripMs, fastestSync, loggedBytes, waits }: SlownessWindow): Samples {
   const { longestLagMs, pausedMs, processCpuMs, runningMs, runQueueMs } = waits;
@@ -214,6 +240,16 @@ function samplesOf({ elapsedMs, fastestRoundTripMs, fastestSync, loggedBytes, wa
             // A round trip can wait for the event loop at both of its ends.
             unexplained: fastestRoundTripMs - 2 * longestLagMs - loggedBytes / BYTES_PER_MS,
           },
+  };
+}
+
+/** The lower median of the links: of two, the better one. A single bad link or peer therefore does not count. */
+function lossSampleOf(answers: readonly LateAnswer[], lagMs: number): Sample {
+  if (answers.length === 0) return undefined;
+  const median = (values: number[]): number => values.sort((a, b) => a - b)[(values.length - 1) >> 1] as number;
+  return {
+    measured: Math.max(median(answers.map(({ ms }) => ms)), 0) + lagMs,
+    unexplained: median(answers.map(({ ms, bytes }) => ms - bytes / NARROW_LINK_BYTES_PER_MS)) - 2 * lagMs,
   };
 }
 

@@ -19,6 +19,9 @@ const QUESTION_MARK = 0x3f;
 /** The first byte of a slowness report. Only this byte is present if it is `NO_REPORT`. */
 const [NO_REPORT, HEALTHY, SLOW, RECOVERING] = [0, 1, 2, 3];
 
+/** Protocol 6 knows only these causes. `loss` follows its fields, and is `network` to such a reader. */
+const FIRST_CAUSES: readonly SlownessCause[] = SLOWNESS_CAUSES.slice(0, 4);
+
 /** A scratch buffer. Each message is built here and then copied, so it needs only one allocation of the exact size. */
 const SCRATCH = new Uint8Array(4096);
 
@@ -96,12 +99,15 @@ function writeStatus(writer: ByteWriter, facts: GossipedMemberStatus): void {
 
 function writeSlowness(writer: ByteWriter, { cpuPool, cpuQuotaPercent, delays, verdict }: SlownessReport): void {
   writer.u8(verdict === undefined ? HEALTHY : verdict.isRecovering ? RECOVERING : SLOW);
-  for (const cause of SLOWNESS_CAUSES) writer.varint((delays[cause] ?? -1) + 1);
+  for (const cause of FIRST_CAUSES) writer.varint((delays[cause] ?? -1) + 1);
   writer.varint(cpuPool);
   writer.varint(cpuQuotaPercent);
-  if (verdict === undefined) return;
-  writer.u8(SLOWNESS_CAUSES.indexOf(verdict.cause) + 1);
-  writer.varint(verdict.delay);
+  if (verdict !== undefined) {
+    writer.u8(FIRST_CAUSES.indexOf(verdict.cause === 'loss' ? 'network' : verdict.cause) + 1);
+    writer.varint(verdict.delay);
+  }
+  writer.varint((delays.loss ?? -1) + 1);
+  if (verdict?.cause === 'loss') writer.u8(1);
 }
 
 function readStatus(reader: ByteReader, end: number): GossipedMemberStatus {
@@ -116,24 +122,30 @@ function readStatus(reader: ByteReader, end: number): GossipedMemberStatus {
     release += String.fromCharCode(code);
   }
   const throttlePercent = reader.at < end ? Math.min(reader.u8(), 100) : 0;
-  const slowness = reader.at < end ? readSlowness(reader) : undefined;
+  const slowness = reader.at < end ? readSlowness(reader, end) : undefined;
   const load = { commandsPerSecond, freeMiB, hints, oldestStamp, horizon, throttlePercent };
   return { epoch, formatNumber, release, ...load, ...(slowness && { slowness }) };
 }
 
-function readSlowness(reader: ByteReader): SlownessReport | undefined {
+function readSlowness(reader: ByteReader, end: number): SlownessReport | undefined {
   const state = reader.u8();
   reader.require(state <= RECOVERING, 'unknown state in a slowness report');
   if (state === NO_REPORT) return undefined;
   const delays: Partial<Record<SlownessCause, number>> = {};
-  for (const cause of SLOWNESS_CAUSES) {
+  const readDelay = (cause: SlownessCause): void => {
     const delay = reader.varint() - 1;
     if (delay >= 0) delays[cause] = delay;
-  }
+  };
+  for (const cause of FIRST_CAUSES) readDelay(cause);
   const report = { delays, cpuPool: reader.varint(), cpuQuotaPercent: reader.varint() };
-  if (state === HEALTHY) return report;
-  const cause = reader.choice(SLOWNESS_CAUSES, 'cause of slowness', 1);
-  return { ...report, verdict: { cause, delay: reader.varint(), isRecovering: state === RECOVERING } };
+  const verdict =
+    state === HEALTHY
+      ? undefined
+      : { cause: reader.choice(FIRST_CAUSES, 'cause of slowness', 1), delay: reader.varint() };
+  if (reader.at < end) readDelay('loss');
+  if (verdict === undefined) return report;
+  if (reader.at < end && reader.u8() === 1) verdict.cause = 'loss';
+  return { ...report, verdict: { ...verdict, isRecovering: state === RECOVERING } };
 }
 
 function isPrintable(code: number): boolean {

@@ -18,11 +18,19 @@ const STARVED = { runningMs: 100, processCpuMs: 100, runQueueMs: 800 };
 function windowOf(changes: Changes): SlownessWindow {
   const cpu = { runningMs: 50, processCpuMs: 50, runQueueMs: 5, cpuPool: 1, cpuQuotaPercent: 0 };
   const waits = { ...cpu, pausedMs: 0, longestLagMs: 1, ...changes };
-  return { elapsedMs: 1000, loggedBytes: 0, fastestSync: SYNC, fastestRoundTripMs: 1, ...changes, waits };
+  return {
+    elapsedMs: 1000,
+    loggedBytes: 0,
+    fastestSync: SYNC,
+    fastestRoundTripMs: 1,
+    lateAnswers: [],
+    ...changes,
+    waits,
+  };
 }
 
 function peer(changes: Partial<SlownessReport> = {}, isInSameDc = true): ComparedMember {
-  const delays = { disk: 2, paused: 0, cpu: 20, network: 2 };
+  const delays = { disk: 2, paused: 0, cpu: 20, network: 2, loss: 2 };
   return { report: { delays, cpuPool: 2, cpuQuotaPercent: 0, ...changes }, isInSameDc };
 }
 
@@ -39,6 +47,7 @@ class Member {
 
 const both = (...args: Parameters<typeof peer>): ComparedMember[] => [peer(...args), peer(...args)];
 const slowDisk = { fastestSync: { ...SYNC, ms: 100 } };
+const late = (delaysMs: number[], bytes = 1000): Changes => ({ lateAnswers: delaysMs.map((ms) => ({ ms, bytes })) });
 const slowDiskPeer = peer({ delays: { disk: 90 } });
 
 const CASES: readonly (readonly [string, string | undefined, Changes, ComparedMember[]?])[] = [
@@ -71,6 +80,13 @@ const CASES: readonly (readonly [string, string | undefined, Changes, ComparedMe
   ['slow round trips', 'network', { fastestRoundTripMs: 50 }],
   ['round trips behind long turns', undefined, { fastestRoundTripMs: 150, longestLagMs: 100 }],
   ['slower round trips than another data centre', undefined, { fastestRoundTripMs: 50 }, both({}, false)],
+  ['late answers on both links', 'loss', late([200, 600])],
+  ['late answers from other data centres', 'loss', late([200, 600]), both({}, false)],
+  ['late answers on one of two links', undefined, late([0, 600])],
+  ['late answers on two of four links', undefined, late([0, 600, 0, 600])],
+  ['late answers behind its own traffic', undefined, late([900, 900], 1_000_000)],
+  ['late answers behind long turns', undefined, { ...late([300, 300]), longestLagMs: 150 }],
+  ['late answers that all members get', undefined, late([600, 600]), both({ delays: { loss: 200 } })],
 ];
 
 for (const [name, cause, changes, others] of CASES) {
@@ -102,9 +118,15 @@ test('the probation doubles with each relapse up to a limit, and is short again 
   assert.equal(probationSeconds(), 10);
 });
 
+test('slow round trips count as loss only if some recent ones were fast', () => {
+  const [member, delayed] = [new Member(), { ...late([400, 400]), fastestRoundTripMs: 200 }];
+  assert.equal(member.run(4, delayed).verdict?.cause, 'network');
+  assert.equal(member.run(1, late([400, 400])).verdict?.cause, 'loss');
+});
+
 test('gossip carries the reports of healthy, slow and recovering members', () => {
   const [member, entry] = [new Member(), initialGossipEntry(1)];
-  for (const slowness of [member.run(1, {}), member.run(4, slowDisk), member.run(6, {})]) {
+  for (const slowness of [member.run(1, {}), member.run(4, slowDisk), member.run(6, {}), member.run(4, late([200]))]) {
     const message = { type: 'ping', third: 0, entries: [{ ...entry, facts: { ...entry.facts, slowness } }] } as const;
     assert.deepEqual(decodeGossip(encodeGossip(message)), message);
   }

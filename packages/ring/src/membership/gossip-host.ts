@@ -5,13 +5,13 @@ import { Gossip } from '@torc/cluster/gossip/gossip';
 import type { GossipEntry, GossipedMemberStatus, GossipMessage, Health } from '@torc/cluster/gossip/messages';
 import { tryDecode } from '../peers/receive-message.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
+import type { SlowMembers } from './slow-members.ts';
 
 export interface GossipHostDeps
   extends PickNodeDependencies<'clock' | 'random' | 'probe' | 'ring' | 'peers' | 'stamps'> {
   readonly boot: number;
   facts(): GossipedMemberStatus;
-  /** Reports the time from one of this node's rounds until a peer's answer showed that round's heartbeat counter. */
-  onRoundTrip(peer: number, ms: number): void;
+  readonly slowMembers: Pick<SlowMembers, 'onPing' | 'onAnswer'>;
 }
 
 /** The number of rounds whose start is remembered, which limits the round trips that can be measured. */
@@ -117,19 +117,19 @@ export class GossipHost {
   }
 
   /** An answer is matched with its ping by this node's own entry. In a large ring, only some answers include that. */
-  #timeRoundTrip(from: number, { type, third, entries }: GossipMessage): void {
+  #roundTripMsOf({ entries }: GossipMessage): number | undefined {
     const { clock, ring } = this.#deps;
-    const echo = type === 'ack' && third === 0 ? entries.find(({ actor }) => actor === ring.actor) : undefined;
-    if (echo === undefined || echo.incarnation !== this.#gossip.entryOf(ring.actor)?.incarnation) return;
+    const echo = entries.find(({ actor }) => actor === ring.actor);
+    if (echo === undefined || echo.incarnation !== this.#gossip.entryOf(ring.actor)?.incarnation) return undefined;
     const beganMs = this.#roundMs.get(echo.counter);
-    if (beganMs !== undefined) this.#deps.onRoundTrip(from, clock.monotonicMs() - beganMs);
+    return beganMs === undefined ? undefined : clock.monotonicMs() - beganMs;
   }
 
   #receive(from: number, body: Uint8Array): boolean {
-    const { peers, ring, stamps } = this.#deps;
+    const { peers, ring, slowMembers, stamps } = this.#deps;
     const message = tryDecode(() => decodeGossip(body));
     if (message === undefined) return false;
-    this.#timeRoundTrip(from, message);
+    if (message.type === 'ack' && message.third === 0) slowMembers.onAnswer(from, this.#roundTripMsOf(message));
     this.#gossip.receive(from, message);
     if ((message.entries[0]?.facts.epoch ?? 0) > ring.epoch) {
       peers.send(from, { kind: 'want-topology', stamp: stamps.last, epoch: ring.epoch });
@@ -138,8 +138,9 @@ export class GossipHost {
   }
 
   #send(to: number, message: GossipMessage): void {
-    const { peers } = this.#deps;
+    const { peers, slowMembers } = this.#deps;
     if (!peers.isConnected(to)) return;
+    if (message.type === 'ping' && message.third === 0) slowMembers.onPing(to);
     const body = encodeGossip(message);
     this.#sentBytes += body.length;
     peers.gossip(to, body, message.type === 'ping');

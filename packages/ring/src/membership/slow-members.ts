@@ -5,6 +5,7 @@
 import type { ThreadWaits } from '@torc/base/ports/clock';
 import {
   type ComparedMember,
+  type LateAnswer,
   SLOWNESS_WINDOW_MS,
   SlownessJudge,
   type SlownessReport,
@@ -17,6 +18,15 @@ export { SLOWNESS_CAUSES, type SlownessCause, type SlownessVerdict } from '@torc
 
 /** A send queue above this size holds more than the messages of one turn. */
 const FULL_LINK_BYTES = 64 * 1024;
+
+/** A link's usual round trip is the fastest of this many. */
+const ROUND_TRIP_COUNT = 32;
+
+interface LinkTimes {
+  /** The first ping since the latest answer, and `Peers.trafficBytes` one round before it. */
+  awaited: { readonly sinceMs: number; readonly trafficBytes: number } | undefined;
+  roundTripsMs: number[];
+}
 
 interface SlowMembersDeps extends PickNodeDependencies<'clock' | 'probe' | 'ring' | 'peers'> {
   readonly log: Pick<CommitLogView, 'takeFastestSync' | 'writtenBytes'>;
@@ -33,6 +43,10 @@ export class SlowMembers {
   #windowBeganMs: number;
   #writtenBytes = 0;
   #fastestRoundTripMs: number | undefined;
+  readonly #links = new Map<number, LinkTimes>();
+  readonly #lateAnswers = new Map<number, LateAnswer>();
+  /** `Peers.trafficBytes` in the last two rounds, the older first. */
+  #trafficBytes: readonly [number, number] = [0, 0];
 
   constructor(deps: SlowMembersDeps) {
     this.#deps = deps;
@@ -40,6 +54,7 @@ export class SlowMembers {
     this.#countsOwnWork = deps.probe.planted('busy-leader-counts-as-slow');
     this.#windowBeganMs = deps.clock.monotonicMs();
     deps.clock.takeWaits?.();
+    deps.peers.handlers.on('lost', (peer) => this.#links.delete(peer));
   }
 
   /** The members that should not lead, which may include this one. */
@@ -56,13 +71,38 @@ export class SlowMembers {
     return (actor === this.#deps.ring.actor ? this.#report : this.#deps.reportOf(actor))?.verdict;
   }
 
-  onRoundTrip(peer: number, ms: number): void {
-    if (this.#isInSameDc(peer)) this.#fastestRoundTripMs = Math.min(this.#fastestRoundTripMs ?? ms, ms);
+  onPing(peer: number): void {
+    const link = this.#links.get(peer) ?? { awaited: undefined, roundTripsMs: [] };
+    link.awaited ??= { sinceMs: this.#deps.clock.monotonicMs(), trafficBytes: this.#trafficBytes[0] };
+    this.#links.set(peer, link);
+  }
+
+  /**
+   * `roundTripMs` is known if the answer shows which ping it belongs to. Only a wait that ends counts, so an outage of
+   * any length is one sample.
+   */
+  onAnswer(peer: number, roundTripMs: number | undefined): void {
+    const { clock, peers } = this.#deps;
+    const link = this.#links.get(peer);
+    if (link === undefined) return;
+    if (roundTripMs !== undefined) {
+      link.roundTripsMs = [roundTripMs, ...link.roundTripsMs].slice(0, ROUND_TRIP_COUNT);
+      if (this.#isInSameDc(peer))
+        this.#fastestRoundTripMs = Math.min(this.#fastestRoundTripMs ?? Infinity, roundTripMs);
+    }
+    const { awaited, roundTripsMs } = link;
+    link.awaited = undefined;
+    if (awaited === undefined || roundTripsMs.length === 0) return;
+    // The second round trip allows for the jitter of a distant link, and for a loss that TCP repairs at once.
+    const ms = clock.monotonicMs() - awaited.sinceMs - 2 * Math.min(...roundTripsMs);
+    if (ms > (this.#lateAnswers.get(peer)?.ms ?? -Infinity))
+      this.#lateAnswers.set(peer, { ms, bytes: peers.trafficBytes - awaited.trafficBytes });
   }
 
   /** Call once in each round of gossip. Returns the report to gossip, if there is one. */
   round(): SlownessReport | undefined {
-    const { clock, log } = this.#deps;
+    const { clock, log, peers } = this.#deps;
+    this.#trafficBytes = [this.#trafficBytes[1], peers.trafficBytes];
     const nowMs = clock.monotonicMs();
     const elapsedMs = nowMs - this.#windowBeganMs;
     const waits = elapsedMs < SLOWNESS_WINDOW_MS ? undefined : this.#takeWaits();
@@ -74,7 +114,9 @@ export class SlowMembers {
       fastestSync: log.takeFastestSync(),
       // Behind a send queue, a round trip shows this member's own traffic.
       fastestRoundTripMs: this.#hasOnlyFullLinks() ? undefined : this.#fastestRoundTripMs,
+      lateAnswers: [...this.#lateAnswers.values()],
     };
+    this.#lateAnswers.clear();
     this.#windowBeganMs = nowMs;
     this.#writtenBytes = log.writtenBytes;
     this.#fastestRoundTripMs = undefined;

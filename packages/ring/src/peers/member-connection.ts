@@ -16,7 +16,7 @@ import type { AnswerDiversions } from './answer-diversions.ts';
 import { AnswerMerger } from './answer-merger.ts';
 import type { Heartbeats } from './heartbeats.ts';
 import type { IncomingLinks } from './incoming-links.ts';
-import { MIN_ANNOUNCED_BYTES, type StallWarnings } from './message-io.ts';
+import { type MessageIo, MIN_ANNOUNCED_BYTES, type StallWarnings } from './message-io.ts';
 import { canShare, FIRST_BACKOFF_MS, type Link, type OutgoingLinks, recordProgress } from './outgoing-links.ts';
 import type { PeerHandlers } from './peer-handlers.ts';
 import type { PeerReply } from './peer-request.ts';
@@ -31,6 +31,7 @@ export interface MemberConnectionDeps {
   readonly detector: PeerSilenceDetector;
   readonly stallWarnings: StallWarnings;
   readonly handlers: PeerHandlers;
+  readonly io: MessageIo;
   readonly outgoing: OutgoingLinks;
   readonly incoming: IncomingLinks;
   readonly heartbeats: Heartbeats;
@@ -82,6 +83,7 @@ export class MemberConnection implements ConnectionHandler {
   }
 
   received(bytes: Uint8Array, start: number, end: number): void {
+    this.#deps.io.trafficBytes += end - start;
     if (this.#merger !== undefined) this.#merger.receive(this.#source, bytes, start, end);
     else if (!this.#handle(bytes, start, end)) this.#connection.close();
   }

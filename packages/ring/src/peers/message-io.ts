@@ -32,6 +32,8 @@ export interface StallWarnings {
 }
 
 export class MessageIo {
+  /** The bytes that this node has sent to its peers, and received from them. */
+  trafficBytes = 0;
   readonly #stallWarnings: StallWarnings;
   readonly #onBacklog: (link: Link) => void;
 
@@ -47,6 +49,7 @@ export class MessageIo {
    */
   send(connection: Connection, message: PeerMessage, isHeld = false, link?: Link): boolean {
     const length = encodedMessageBytes(message);
+    this.trafficBytes += length;
     if (link !== undefined) {
       link.unprobedBytes += length;
       if (connection.queuedBytes + length >= BACKLOG_BYTES) this.#onBacklog(link);

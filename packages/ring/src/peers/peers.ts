@@ -114,7 +114,7 @@ export class Peers {
     const common = { clock, identity, stamps, detector, handlers };
     const heartbeats = new Heartbeats({ ...common, ring, io, links, incoming: () => incoming.greeted });
     const answers = { diversions, mergers: this.#mergers, receivers: new WeakMap<Connection, MemberConnection>() };
-    this.#connectionDeps = { ...common, ...answers, stallWarnings, outgoing, incoming, heartbeats, tunnels };
+    this.#connectionDeps = { ...common, ...answers, io, stallWarnings, outgoing, incoming, heartbeats, tunnels };
     this.#diverted = diversions.active;
     this.stallWarnings = stallWarnings;
     this.#io = io;
@@ -159,6 +159,11 @@ export class Peers {
   /** Whether every peer is connected and up. */
   areAllUp(nowMs: number): boolean {
     return this.#outgoing.areAllUp(nowMs);
+  }
+
+  /** See `MessageIo.trafficBytes`. */
+  get trafficBytes(): number {
+    return this.#io.trafficBytes;
   }
 
   links(): readonly PeerLinkStats[] {

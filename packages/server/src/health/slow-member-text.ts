@@ -10,6 +10,10 @@ const CAUSES: Readonly<Record<SlownessCause, (delay: number) => readonly [findin
   ],
   disk: (ms) => [`its disk syncs take ${ms} ms or more`, 'check its disk with iostat -x 1'],
   network: (ms) => [`round trips in its data centre take ${ms} ms or more`, 'check its network interface and its --dc'],
+  loss: (ms) => [
+    `most of its links lose packets or are congested, which delays answers by ${ms} ms or more`,
+    'check its network interface, cable and switch port with ip -s link and ping',
+  ],
 };
 
 export function slowMemberWarnings({ ring }: ClusterView): string[] {

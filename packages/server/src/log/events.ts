@@ -333,7 +333,7 @@ export const EVENTS = {
     text: 'member is much slower than the others: it leads only as a last resort',
     fields: {
       peer: 'member name',
-      cause: 'paused, cpu, disk or network',
+      cause: 'paused, cpu, disk, network or loss',
       delay: 'percentage of the time paused, wait for a CPU as a percentage of the running time, or ms',
     },
   },

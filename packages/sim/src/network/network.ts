@@ -141,10 +141,15 @@ export class SimNetwork {
     return this.cut(names, others, kind);
   }
 
-  /** Slows traffic between two sets of hosts, in both directions. */
-  slow(one: readonly string[], other: readonly string[], slowness: Partial<LinkSlowdown>): HealableFault {
+  /** Slows traffic between two sets of hosts, by default in both directions. */
+  slow(
+    one: readonly string[],
+    other: readonly string[],
+    slowness: Partial<LinkSlowdown>,
+    way: '>' | '<>' = '<>',
+  ): HealableFault {
     const slowed = { latencyFactor: 1, bandwidthFactor: 1, lossShare: 0, ...slowness };
-    return this.#impair('slow', [one, '<>', other], (path) => path.slowed, slowed);
+    return this.#impair('slow', [one, way, other], (path) => path.slowed, slowed);
   }
 
   /** Heals all cuts and slow links. Hosts that are powered off stay off. */

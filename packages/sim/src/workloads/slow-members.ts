@@ -38,6 +38,15 @@ export function slowInterface(latencyFactor: number): Slowdown {
     );
 }
 
+/** Loses a share of the packets on all links of the member. */
+export function lossyInterface(lossShare: number, direction: 'both' | 'in' | 'out' = 'both'): Slowdown {
+  return ({ host }, { members, network }) => {
+    const hosts = members.map((one) => one.host);
+    const [from, to] = direction === 'in' ? [hosts, [host]] : [[host], hosts];
+    return network.slow(from, to, { lossShare }, direction === 'both' ? '<>' : '>');
+  };
+}
+
 /** Like `pauses`, but the member computes instead of being stopped. */
 export function longTurns(busyMs: number, freeMs: number): Slowdown {
   return ({ clock }) => {

@@ -122,6 +122,13 @@ export class NetNamespaceHost {
       add chain ip cut out { type filter hook output priority 0; }; add rule ip cut out ip daddr ${addresses} drop'`);
   }
 
+  /** Drops a random share of the packets that arrive from these hosts until `heal` is called. */
+  async losePacketsFrom(others: readonly NetNamespaceHost[], percent: number): Promise<void> {
+    const addresses = `{ ${others.map(({ number }) => `192.0.2.${number}`).join(', ')} }`;
+    await this.sh(`nft 'add table ip loss; add chain ip loss in { type filter hook input priority 0; }
+      add rule ip loss in ip saddr ${addresses} numgen random mod 100 < ${percent} drop'`);
+  }
+
   async heal(): Promise<void> {
     await this.sh('nft flush ruleset');
   }
