@@ -1,17 +1,16 @@
 /** Tests members that continue on an old copy of their disk, which is not marked as restored. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { latin1Text } from '@torc/base/bytes';
 import { stampFromWallMs } from '@torc/base/record/dot';
 import { advanceTopologyEpochBy, changeMember } from '@torc/cluster/topology/edits';
 import { changeReplicas } from '@torc/cluster/topology/replica-edits';
 import type { Topology } from '@torc/cluster/topology/topology';
 import { ringStatus } from '@torc/control/status/ring-status';
-import { readSmallFile } from '@torc/node/documents/small-file';
 import type { ReplyBody } from '@torc/ring/peers/peer-request';
 import { convergenceProblems } from '@torc/sim/cluster/convergence';
 import { OutdatedDiskRun } from '@torc/sim/workloads/outdated-disks';
 import { SimRing, valuesOf } from '@torc/testkit/sim-ring';
+import { fork, savedLines } from './fork.ts';
 import { isCaughtUp, start, startRing, writeAll } from './ring.ts';
 
 for (const seed of [0, 3, 6, 13]) {
@@ -45,12 +44,6 @@ test('the hints of a reverted machine are restamped although its first peer cann
 test('replicas become equal after a fork that has lost no write', async () => {
   assert.deepEqual(await new OutdatedDiskRun(0).forkWithoutLoss(), []);
 });
-
-function savedLines(ring: SimRing, id: string, kind = 'lost'): unknown[] {
-  const bytes = readSmallFile(ring.sim(id).disk, `cluster/${kind}-writes.jsonl`, Infinity);
-  const lines = bytes === undefined ? [] : latin1Text(bytes).trimEnd().split('\n');
-  return lines.toSorted().map((line) => JSON.parse(line) as unknown);
-}
 
 function suspicions({ world }: SimRing): number[] {
   return world.members.map(({ running }) => running.recoveryStatus.suspicionCount);
@@ -96,23 +89,13 @@ test('lost values of every type are saved, and reported across restarts until th
   assert.equal(ring.node('n1').lostWrites.saved, undefined);
 });
 
-/** Runs `first` on n1 and n2, and then `second` on n3 and an earlier snapshot of n2, while n1 is stopped. */
-async function fork(ring: SimRing, first: () => Promise<unknown>, second: () => Promise<unknown>): Promise<void> {
-  const { world } = ring;
-  await ring.stopNode('n3');
-  await world.pass(1500);
-  const image = ring.sim('n2').copyDisk();
-  await first();
-  await world.pass(500);
-  await ring.stopNode('n1');
-  ring.sim('n2').restoreDisk(image);
-  await start(ring, 'n2', 'n3');
-  await world.pass(3000);
-  await second();
-  await start(ring, 'n1');
-  await world.pass(3000);
-  await world.until(() => isCaughtUp(ring));
-}
+test('a lost write of a cache is saved', async () => {
+  const ring = await SimRing.start();
+  await ring.pipeline('n1')('CONFIG SET maxmemory 1gb maxmemory-policy allkeys-lru');
+  await ring.world.pass(500);
+  await fork(ring, () => ring.write('n1', 'lost', '1', 'strict'));
+  assert.deepEqual(savedLines(ring, 'n1'), [{ db: 0, key: 'lost', type: 'string', value: '1' }]);
+});
 
 for (const laterEdits of [1, 3]) {
   test(`two topologies of one epoch are joined and reported (${laterEdits} later edits)`, async () => {

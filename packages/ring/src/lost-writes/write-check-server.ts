@@ -1,11 +1,12 @@
 /**
  * Tells a replica which of its writes this node lacks, as the leader of their partition or a possible successor. A
- * write is missing if the key's version vector does not cover it, and no purge, flush or eviction explains that.
+ * write is missing if the key's version vector does not cover it, and no purge or flush explains that.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
+import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
 import { VECTOR_PRUNE_THRESHOLD_ENTRIES } from '@torc/base/record/prune';
 import { highestStamp, vectorCoversDot } from '@torc/base/record/version-vector';
-import { KEY_PREFIX_BYTES } from '@torc/storage/key';
+import { databaseOfBucket, KEY_PREFIX_BYTES } from '@torc/storage/key';
 import type { CheckedWrite, CheckWritesRequest } from '@torc/wire/peer/disk-messages';
 import type { TorcNode } from '@torc/node/node';
 import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
@@ -54,16 +55,19 @@ export class WriteCheckServer {
   }
 
   #lacks({ key, actor, dotStamp: stamp, isValue }: CheckedWrite): boolean {
-    const { engine, evictor } = this.#deps.node;
+    const { leaders, node, stored } = this.#deps;
+    const { engine, evictor } = node;
     const engineKey = engineKeyOf(key);
-    if (evictor.horizons.purgingEarly().includes(engineKey.bucket)) return false;
     if (stamp <= engine.flushMarks.stampOf(engineKey)) return false;
-    const record = this.#deps.stored.recordOf(key);
-    const isAbsent = record === undefined || isAbsentRecord(record);
-    // The asking replica may itself be an old copy, and have missed a delete whose tombstone has been purged.
-    const mayBePurged = stamp <= (engine.parts.compactor.purgedStamps.get(engineKey.bucket) ?? 0);
-    if (isAbsent) return isValue && !mayBePurged;
+    // The asking replica may have missed a delete whose tombstone has been purged: in a cache, or as an old copy.
+    const mayBeEvicted = stamp <= evictor.settings.horizonOf(databaseOfBucket(engineKey.bucket));
+    const mayBePurged = mayBeEvicted || stamp <= (engine.parts.compactor.purgedStamps.get(engineKey.bucket) ?? 0);
+    const record = stored.recordOf(key);
+    if (record === undefined || isAbsentRecord(record))
+      return !mayBePurged && (isValue || stamp > leaders.store.highestHorizon);
     if (mayBePurged && highestStamp(record.vector) > stamp) return false;
+    // A hint with an older stamp can arrive after the purge.
+    if (mayBeEvicted && record.siblings.some(({ dot }) => dot.actor >= actorIdForHintedHandoffWrites(0))) return false;
     // A long vector may have been pruned.
     return record.vector.length < VECTOR_PRUNE_THRESHOLD_ENTRIES && !vectorCoversDot(record.vector, { actor, stamp });
   }

@@ -46,7 +46,7 @@ export interface CheckedWrite {
   readonly key: Uint8Array;
   readonly actor: number;
   readonly dotStamp: number;
-  /** False for a tombstone, with which an absent key agrees. */
+  /** False for a tombstone or a flush mark, which the receiver may have purged below its horizon. */
   readonly isValue: boolean;
 }
 
