@@ -10,6 +10,8 @@ export interface ContenderOptions {
   /** The size of a Torc ring. The other replicated stores always have three nodes. */
   readonly nodes: number;
   readonly sharded: boolean;
+  /** The last Torc node serves HTTP on this port. */
+  readonly httpPort?: number;
   readonly cassandraJars: string;
   readonly programs: RedisPrograms;
 }

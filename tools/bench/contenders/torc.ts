@@ -13,8 +13,8 @@ const TORC = { warmOperations: 1_500_000, find: () => ({ software: `Node ${proce
 export const standaloneTorc: Contender = {
   ...TORC,
   meaning: 'one Torc node: durable before the reply',
-  start: async (folder, { torcMain = mainFileOf(), profileFolder }) =>
-    respCluster([await startTorc(torcMain, folder, [], profileFlags(profileFolder))]),
+  start: async (folder, { torcMain = mainFileOf(), profileFolder, httpPort }) =>
+    respCluster([await startTorc(torcMain, folder, httpFlags(httpPort), profileFlags(profileFolder))]),
 };
 
 export const standaloneTorcWithTls: Contender = {
@@ -72,7 +72,13 @@ export async function startRing(programs: readonly Program[]): Promise<Cluster> 
   return { ...ring, keysByLeader: (keys) => keysByLeader(ring.ports, keys.map(keyNameOf)) };
 }
 
-function nodeCommands(folder: string, options: ContenderOptions): Promise<readonly Program[]> {
+async function nodeCommands(folder: string, options: ContenderOptions): Promise<readonly Program[]> {
   const { torcMain = mainFileOf(), profileFolder } = options;
-  return ringNodeCommands(folder, torcMain, options, profileFlags(profileFolder));
+  const programs = await ringNodeCommands(folder, torcMain, options, profileFlags(profileFolder));
+  const last = programs.at(-1) as Program;
+  return programs.with(programs.length - 1, { ...last, args: [...last.args, ...httpFlags(options.httpPort)] });
+}
+
+function httpFlags(port: number | undefined): string[] {
+  return port === undefined ? [] : ['--http-port', `${port}`];
 }

@@ -1,6 +1,7 @@
 /** `npm run bench -- feed`: the change feed. Every result is printed when it is known. */
 import { mkdirSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout } from 'node:timers/promises';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { connect } from 'torc/client';
 import type { Cluster, ContenderOptions } from '../contenders/contender.ts';
@@ -10,9 +11,11 @@ import { openLoadConnections, runClusterLoad, VALUE_BYTES } from '../load/closed
 import { watchEtcd } from '../load/etcd-connection.ts';
 import { describeMachine } from '../machine.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
+import { freePort } from '../server-process.ts';
 import { minMedianMaxOf, ratioMinMedianMax } from '../statistics.ts';
 import { machineText, minMedianMaxText, rateText, ratioText } from '../text.ts';
 import { type Follower, timeDelays } from './delay.ts';
+import { measureCpuPercent, openIdleReaders, openIdleStreams, respFollower, timeWrites } from './idle-readers.ts';
 import type { FEED_STORES, FeedOptions } from './options.ts';
 
 const LOAD = { keys: 100_000, connections: 50 };
@@ -41,21 +44,55 @@ export async function benchFeed(options: FeedOptions): Promise<void> {
 }
 
 async function measureTorc(run: Run): Promise<void> {
+  const httpPort = await freePort();
   const start = (name: string, torcMain = run.torcMain): Promise<Cluster> => {
     mkdirSync(join(run.folder, name));
     const contender = run.store === 'standalone' ? standaloneTorc : torcRing;
-    const profileFolder = name === 'feed' ? run.profileFolder : undefined;
-    return contender.start(join(run.folder, name), { ...contenderOptionsOf(run), torcMain, profileFolder });
+    const own = name === 'feed' && { profileFolder: run.profileFolder, httpPort };
+    return contender.start(join(run.folder, name), { ...contenderOptionsOf(run), torcMain, ...own });
   };
-  const [plain, fed] = [await start('plain'), await start('feed')];
-  const clusters = [plain, fed, ...(run.baseline === undefined ? [] : [await start('baseline', run.baseline)])];
+  const fed = await start('feed');
   using client = await RawRespClient.connect(fed.ports[0] as number);
   await client.command('TORC.FEED', 'START');
-  const cursor = await client.command('TORC.FEED', 'CURSOR');
-  for (const pipeline of run.pipelines) await compareWrites(run, clusters, pipeline);
-  await catchUp(run, client, cursor as Buffer);
-  await reportDelays(run, fed, torcFollower(fed.ports.at(-1) as number));
-  await Promise.all(clusters.flatMap(({ servers }) => servers.map((server) => server.stop())));
+  if (run.parts.includes('writes')) {
+    const cursor = await client.command('TORC.FEED', 'CURSOR');
+    const plain = await start('plain');
+    const baseline = run.baseline === undefined ? [] : [await start('baseline', run.baseline)];
+    for (const pipeline of run.pipelines) await compareWrites(run, [plain, fed, ...baseline], pipeline);
+    await stopAll([plain, ...baseline]);
+    await catchUp(run, client, cursor as Buffer);
+  }
+  if (run.parts.includes('delay')) {
+    await reportDelays(run, 'delay with BLOCK', fed, respFollower(fed.ports.at(-1) as number));
+    await reportDelays(run, 'delay in the library', fed, torcFollower(fed.ports.at(-1) as number));
+  }
+  if (run.parts.includes('idle')) await measureIdleReaders(run, fed, httpPort);
+  await stopAll([fed]);
+}
+
+function stopAll(clusters: readonly Cluster[]): Promise<unknown> {
+  return Promise.all(clusters.flatMap(({ servers }) => servers.map((server) => server.stop())));
+}
+
+/** The other client writes through the readers' node. Each measurement of the CPU time follows a warm-up. */
+async function measureIdleReaders(run: Run, cluster: Cluster, httpPort: number): Promise<void> {
+  const [port, seconds] = [cluster.ports.at(-1) as number, run.rounds * run.seconds];
+  const writer = await cluster.open(port, VALUE_BYTES);
+  const loads = {
+    'no readers': () => openIdleReaders(port, 0),
+    '1,000 idle readers': () => openIdleReaders(port, 1000),
+    '300 idle streams': () => openIdleStreams(httpPort, 300),
+  };
+  for (const [title, open] of Object.entries(loads)) {
+    const close = await open();
+    const writes = await timeWrites(writer, seconds);
+    await setTimeout(1000 * seconds);
+    const cpuPercent = await measureCpuPercent(cluster.servers, seconds);
+    await close();
+    const text = `${cpuPercent.toFixed(1)} % of a core; SET of another client: ${timesText(writes)}`;
+    run.report(title, { cpuPercent, ...writes }, text);
+  }
+  writer.close();
 }
 
 /** The first round is a warm-up. */
@@ -109,15 +146,21 @@ async function measureEtcd(run: Run): Promise<void> {
   const found = etcd.find(contenderOptionsOf(run));
   if ('missing' in found) return console.log(`skipped: ${found.missing}`);
   const cluster = await etcd.start(run.folder, contenderOptionsOf(run));
-  await reportDelays(run, cluster, (prefix, onKey) => watchEtcd(cluster.ports.at(-1) as number, prefix, onKey));
+  await reportDelays(run, 'delay', cluster, (prefix, onKey) =>
+    watchEtcd(cluster.ports.at(-1) as number, prefix, onKey),
+  );
   await Promise.all(cluster.servers.map((server) => server.kill()));
 }
 
-async function reportDelays(run: Run, cluster: Cluster, follow: Follower): Promise<void> {
+async function reportDelays(run: Run, title: string, cluster: Cluster, follow: Follower): Promise<void> {
   const writer = await cluster.open(cluster.ports[0] as number, VALUE_BYTES);
-  const { medianMs, p99Ms } = await timeDelays(writer, follow, run.rounds * run.seconds);
+  const delays = await timeDelays(writer, follow, run.rounds * run.seconds);
   writer.close();
-  run.report('delay', { medianMs, p99Ms }, `median ${medianMs.toFixed(1)} ms, p99 ${p99Ms.toFixed(1)} ms`);
+  run.report(title, delays, timesText(delays));
+}
+
+function timesText({ medianMs, p99Ms }: { medianMs: number; p99Ms: number }): string {
+  return `median ${medianMs.toFixed(1)} ms, p99 ${p99Ms.toFixed(1)} ms`;
 }
 
 function contenderOptionsOf({ torcMain, programs, store }: Run): ContenderOptions {
