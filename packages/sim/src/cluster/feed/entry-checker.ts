@@ -10,8 +10,11 @@ import { type CursorAge, FeedClient, type FeedRun } from './feed-client.ts';
 /** Expiry keeps the database small. It is longer than any retry of a write. */
 const KEY_LIFE_MS = 600_000;
 
+const BLOCKS_MS = [undefined, 1, 20, 200];
+
 export class EntryChecker {
   readonly #run: FeedRun;
+  readonly #random: SimRandom;
   readonly #client: FeedClient;
   #place: { readonly cursor: string; readonly age: CursorAge } | undefined;
   /** The keys whose writes began after the first cursor, and were acknowledged. */
@@ -22,6 +25,7 @@ export class EntryChecker {
 
   constructor(run: FeedRun, random: SimRandom) {
     this.#run = run;
+    this.#random = random.fork('blocks');
     this.#client = new FeedClient(run, LWW_DB, random);
   }
 
@@ -42,7 +46,8 @@ export class EntryChecker {
       const age = this.#client.ageNow();
       this.#place ??= { cursor: await this.#client.takeCursor(), age };
       const due = [...this.#acknowledged];
-      const reply = await this.#client.read(this.#place.cursor, this.#place.age);
+      const blockMs = this.#random.pick(BLOCKS_MS);
+      const reply = await this.#client.read(this.#place.cursor, this.#place.age, { blockMs });
       if (reply === undefined) {
         [this.#place, this.#acknowledged, this.#named] = [undefined, new Set<string>(), new Map<string, number>()];
         return;

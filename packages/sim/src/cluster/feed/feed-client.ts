@@ -6,6 +6,7 @@ import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import type { SimRandom } from '../../random.ts';
 import { bytesToText } from '../buckets.ts';
 import type { ClusterWorld } from '../cluster-world.ts';
+import type { SimMember } from '../sim-member.ts';
 import type { ReportedCuts } from './reported-cuts.ts';
 
 const TRANSIENT_ERROR = /^(UNKNOWN|UNAVAILABLE|TIMEOUT|OVERLOADED|LEVEL|DISKFULL|OOM|DAMAGED|IOERR|STOPPED)/;
@@ -31,6 +32,13 @@ export interface CursorAge {
   readonly causes: number;
 }
 
+interface ReadOptions {
+  /** Default: a random node. */
+  readonly at?: SimMember;
+  readonly prefix?: string;
+  readonly blockMs?: number | undefined;
+}
+
 export class FeedClient {
   readonly db: number;
   readonly #run: FeedRun;
@@ -46,8 +54,11 @@ export class FeedClient {
   }
 
   /** Throws a transient `TorcError` unless every command has a proper reply, or `RESYNC` or `NOFEED`. */
-  async send(commands: readonly (readonly string[])[], level: Level = 'strict'): Promise<Reply[]> {
-    const at = this.#random.pick(this.#run.world.members);
+  async send(
+    commands: readonly (readonly string[])[],
+    level: Level = 'strict',
+    at: SimMember = this.#random.pick(this.#run.world.members),
+  ): Promise<Reply[]> {
     const connection = at.member && at.connect();
     const replies: Reply[] = [];
     const parse = (reply: Reply): { outcome: 'applied'; values: [] } => {
@@ -91,8 +102,15 @@ export class FeedClient {
   }
 
   /** Resolves to `undefined` for `all`, `RESYNC` and `NOFEED`. */
-  async read(cursor: string, age: CursorAge): Promise<FeedReply | undefined> {
-    const [reply] = await this.send([['TORC.FEED', 'READ', cursor, 'COUNT', String(this.#random.pick([1, 10, 1000]))]]);
+  async read(
+    cursor: string,
+    age: CursorAge,
+    { at, prefix, blockMs }: ReadOptions = {},
+  ): Promise<FeedReply | undefined> {
+    const command = ['TORC.FEED', 'READ', cursor, 'COUNT', String(this.#random.pick([1, 10, 1000]))];
+    if (prefix !== undefined) command.push('PREFIX', prefix);
+    if (blockMs !== undefined) command.push('BLOCK', String(blockMs));
+    const [reply] = await this.send([command], 'strict', at);
     if (reply instanceof ErrorReply) {
       this.#judge(reply, age);
       return undefined;

@@ -8,11 +8,14 @@ import { CopyKeeper } from './copy-keeper.ts';
 import { EntryChecker, succeeds } from './entry-checker.ts';
 import type { FeedRun } from './feed-client.ts';
 import { ReportedCuts } from './reported-cuts.ts';
+import { WakeUpChecker } from './wake-up-checker.ts';
 
 const KEEP_SECONDS = [20, 600, 86_400, 86_400];
 const STOP_CHANCE = 0.002;
 /** After healing, a reader has this many polls, a second apart, to pass two audits. */
 const FINAL_POLLS = 120;
+/** A round of waiting readers takes as long as many other operations. */
+const WAITING_CHANCE = 0.1;
 
 export class FeedWorkload {
   readonly #plan: ClusterPlan;
@@ -42,6 +45,7 @@ export class FeedWorkload {
 
   async run(): Promise<void> {
     const checker = new EntryChecker(this.#run, this.#random.fork('entries'));
+    const wakeUps = new WakeUpChecker(this.#run, this.#random.fork('wake-ups'));
     const repeat = async (name: string, step: () => Promise<void>): Promise<void> => {
       for (const wait = this.#pacerOf(name); await wait(); ) await step();
     };
@@ -49,6 +53,7 @@ export class FeedWorkload {
       ...this.#keepers.map((keeper) => keeper.run(this.#pacerOf(`copy ${keeper.client.db}`))),
       repeat('writer', () => checker.write()),
       repeat('reader', () => checker.read()),
+      repeat('waiting', async () => (this.#random.chance(WAITING_CHANCE) ? wakeUps.runRound() : undefined)),
       repeat('operator', () => this.#sometimesStop()),
     ]);
   }
