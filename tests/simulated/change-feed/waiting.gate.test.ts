@@ -157,6 +157,20 @@ for (const [name, create] of Object.entries({ standalone, ...LAYOUTS })) {
     assert.deepEqual([feed.outcome(endless), feed.outcome(next)], ['1 write a', '1 write a']);
   });
 
+  test(`every node reports a reader's lag for up to a minute, and none for an idle reader: ${name}`, async () => {
+    const feed = await (await create()).start();
+    const lag = async (): Promise<number> =>
+      Number(/lag-seconds\D+(\d+)/.exec(await feed.ask('n3', 'TORC.FEED INFO'))?.[1]);
+    await feed.wait('n1', 'PREFIX a BLOCK 0');
+    await feed.write('n1', 'SET b v');
+    await feed.pass(20_500);
+    assert.equal(await lag(), 0);
+    await feed.ask('n2', `TORC.FEED READ ${feed.cursor}`);
+    assert.equal(await lag(), 20);
+    await feed.pass(60_000);
+    assert.equal(await lag(), 0);
+  });
+
   test(`a waiting reader gets only the keys that it may read when they change: ${name}`, async () => {
     const feed = await (await create()).start();
     const waitAsUser = (): Promise<Connection> => feed.wait('n1', 'BLOCK 0', 'AUTH app x');

@@ -229,12 +229,14 @@ function keyIndexText(all: readonly DatabaseStatus[]): string {
 function feedsText(all: readonly DatabaseStatus[]): string {
   const rows = all.flatMap(({ db, feed }) => {
     if (feed === undefined) return [];
-    const [keep, oldest] = [feed.keepSeconds || null, feed.ageSeconds].map((time) =>
+    const [keep, oldest, lag] = [feed.keepSeconds || null, feed.ageSeconds, feed.lagSeconds || null].map((time) =>
       time === null ? '-' : durationText(time),
     );
-    return [{ DB: db, FEED: feed.state, KEEP: keep, SIZE: sizeCell(feed.sizeBytes), OLDEST: oldest }];
+    return [{ DB: db, FEED: feed.state, KEEP: keep, SIZE: sizeCell(feed.sizeBytes), OLDEST: oldest, LAG: lag }];
   });
-  const note = 'SIZE is that of one copy, before compression. Repeat torc db feed or unfeed for a partial feed.';
+  const note =
+    'SIZE is that of one copy, before compression. LAG is that of the slowest reader in the last minute.\n' +
+    'Repeat torc db feed or unfeed for a partial feed.';
   return rows.length === 0 ? '' : `\n${renderTable(rows)}\n${note}\n`;
 }
 

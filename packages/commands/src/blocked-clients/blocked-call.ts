@@ -41,6 +41,11 @@ const MAX_ARGUMENT_BYTES: number = 1024 * 1024;
 /** Batch sizes for the key checks of a pop across slots. A busy client rarely needs more than the first batch. */
 const CHECKED_KEYS = { first: 4, later: 64 };
 
+/**
+ * Idle watches repeat their calls, and cost much less if many time out in one turn. So long timeouts are rounded up.
+ */
+const LONG_WATCH = { minMs: 10_000, stepMs: 500 };
+
 const TOO_LARGE = `ERR a blocking command may have at most ${MAX_KEYS} keys and ${MAX_ARGUMENT_BYTES} bytes of arguments`;
 const TOO_MANY = `ERR the blocked clients of this node have used up their ${MAX_BLOCKING_WAITS_MEMORY_BYTES} bytes: wait for fewer keys, or on another node`;
 const STOPPED = 'UNAVAILABLE the node is stopping: the command took nothing; retry on another node, or later';
@@ -105,6 +110,8 @@ export class BlockedCall {
     this.#attemptsTwice = outer.node.probe.planted('two-takes-at-once');
     this.#parts = [{ args: this.args, wait: undefined, isDue: true }];
     this.#watch = command.blocking.watch?.(outer.nested(this.args, outer.db), command, () => this.#wakeWatch());
+    if (this.#watch !== undefined && timeoutMs >= LONG_WATCH.minMs)
+      this.#deadlineMs = Math.ceil(this.#deadlineMs / LONG_WATCH.stepMs) * LONG_WATCH.stepMs;
   }
 
   start(): void {

@@ -1,8 +1,15 @@
 /** The arguments, reads and replies of TORC.FEED CURSOR and READ. */
 import { decodeBase64Url } from '@torc/base/base64url';
-import { decodeFeedCursor, type FeedCursor, type FeedPage, pageOf, totalsOf } from '@torc/node/feed/feed-page';
+import {
+  decodeFeedCursor,
+  type FeedCursor,
+  type FeedPage,
+  type FeedScope,
+  pageOf,
+  totalsOf,
+} from '@torc/node/feed/feed-page';
 import type { FeedChange } from '@torc/node/feed/feed-records';
-import { concerns, type FeedFailure, type ReadTail } from '@torc/node/feed/feed-tail';
+import { concerns, type FeedFailure, type FeedPosition, positionOf, type ReadTail } from '@torc/node/feed/feed-tail';
 import type { FeedQuery } from '@torc/wire/peer/feed-messages';
 import { type CommandArgs, optionValueIndex, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -38,29 +45,33 @@ export async function takeCursor(call: Call): Promise<ReplyRenderer> {
 }
 
 export async function readOnce(call: Call): Promise<ReplyRenderer> {
-  const request = new FeedRead(call);
-  return request.render(await request.readAfter(request.cursor));
+  const start = positionArgOf(call);
+  const request = new FeedRead(call, start);
+  return request.render(await request.readAfter(start.cursor));
 }
 
-/** One call of READ. */
+export function positionArgOf(call: Call): FeedPosition {
+  const bytes = decodeBase64Url(call.text(2, MAX_CURSOR_CHARS));
+  const cursor = bytes && decodeFeedCursor(bytes);
+  return positionOf(cursor ?? abortCommand('ERR invalid cursor: pass one from TORC.FEED CURSOR or READ unchanged'));
+}
+
+/** One call of READ. It does not keep the cursor's places, so that idle readers share those of the tail. */
 export class FeedRead {
-  readonly cursor: FeedCursor;
   readonly options: ReadOptions;
   readonly #call: Call;
   readonly #db: number;
-  readonly #scope: ReturnType<typeof scopeOf>;
+  readonly #scope: FeedScope;
+  readonly #start: { readonly text: Uint8Array; readonly name: string; readonly scope: FeedScope | undefined };
 
   /** Aborts the command if it is invalid. */
-  constructor(call: Call) {
-    const bytes = decodeBase64Url(call.text(2, MAX_CURSOR_CHARS));
-    this.cursor =
-      (bytes && decodeFeedCursor(bytes)) ??
-      abortCommand('ERR invalid cursor: pass one from TORC.FEED CURSOR or READ unchanged');
+  constructor(call: Call, { cursor, name }: FeedPosition) {
+    this.#start = { text: new Uint8Array(call.copy(2)), name, scope: cursor.scope };
     this.options = parseOptions(call, 3, ['prefix', 'label', 'count', 'block']);
     this.#call = call;
     this.#db = call.db;
     this.#scope = scopeOf(call, this.options);
-    this.#requireScope(this.cursor);
+    this.#requireScope(cursor);
   }
 
   /** Aborts the command unless the cursor suits its options, and the user's permissions as they are now. */
@@ -80,7 +91,7 @@ export class FeedRead {
 
   /** Aborts the command if the user's key patterns have changed since it began. */
   visible(changes: readonly FeedChange[]): readonly FeedChange[] {
-    this.#requireScope({ ...this.cursor, scope: this.#scope });
+    this.#requireScope({ db: this.#db, ids: 0, places: [], scope: this.#scope });
     const isVisible = aclReadableKeyFilter(this.#call);
     return isVisible ? changes.filter(({ event, key }) => event === 'all' || isVisible(key, 0, key.length)) : changes;
   }
@@ -93,8 +104,12 @@ export class FeedRead {
 
   render(page: FeedPage | FeedFailure): ReplyRenderer {
     if ('error' in page) return renderFailure(page);
-    const { scope } = this.cursor;
-    const cursor = cursorText(this.#call, { ...page.cursor, ...(scope && { scope }) }, this.#scope);
+    const { text, name, scope } = this.#start;
+    const isTied = scope?.selection === this.#scope.selection && scope.rights === this.#scope.rights;
+    const cursor =
+      isTied && positionOf(page.cursor).name === name
+        ? text
+        : cursorText(this.#call, { ...page.cursor, ...(scope && { scope }) }, this.#scope);
     const changes = page.changes.map(({ event, key }) => [event, event === 'all' ? null : key]);
     return (reply) => reply.value([cursor, Number(page.isCurrent), changes]);
   }

@@ -34,5 +34,7 @@ export async function readFeedStatus(
   timeoutMs?: number,
 ): Promise<FeedStatus | RejectedOutcome> {
   const shares = await readShares(host, db, PRESENT, timeoutMs);
-  return 'outcome' in shares ? shares : feedStatusOf(totalsOf(shares), host.node.wallMs());
+  if ('outcome' in shares) return shares;
+  const lagSeconds = Math.max(host.node.feeds.lagSeconds(db), ...shares.map((share) => share.lagSeconds ?? 0));
+  return feedStatusOf(totalsOf(shares), host.node.wallMs(), lagSeconds);
 }

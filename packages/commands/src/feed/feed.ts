@@ -37,7 +37,8 @@ export const torcFeed: ContainerCommandRow = {
       ...defineAsyncCommandHandlers((call) => edit(call, { action: 'stop', keepSeconds: 0 })),
     },
     info: {
-      summary: "Returns the feed's state, retention and size, and the age of its oldest entry.",
+      summary:
+        "Returns the feed's state, retention and size, the age of its oldest entry, and how far its slowest reader was behind in the last minute.",
       ...defineAsyncCommandHandlers(info),
     },
     cursor: {
@@ -83,8 +84,15 @@ async function edit({ db, node, ringHost }: Call, wanted: FeedEdit): Promise<Rep
 async function info(call: Call): Promise<ReplyRenderer> {
   const status = await readFeedStatus(call, call.db);
   if ('outcome' in status) return renderRejectedRequest(status);
-  const { state, keepSeconds, sizeBytes, ageSeconds } = status;
-  return (reply) => reply.value({ state, 'keep-seconds': keepSeconds, bytes: sizeBytes, 'age-seconds': ageSeconds });
+  const { state, keepSeconds, sizeBytes, ageSeconds, lagSeconds } = status;
+  return (reply) =>
+    reply.value({
+      state,
+      'keep-seconds': keepSeconds,
+      bytes: sizeBytes,
+      'age-seconds': ageSeconds,
+      'lag-seconds': lagSeconds,
+    });
 }
 
 function renderAbort(error: unknown): ReplyRenderer {

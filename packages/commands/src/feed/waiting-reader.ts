@@ -19,7 +19,7 @@ import type { BlockingWatch, Command } from '../command.ts';
 import { aclReadableKeyFilter } from '../keys/whole-database.ts';
 import type { ReplyRenderer } from '../render.ts';
 import { abortCommand } from '../streams/stream-args.ts';
-import { FeedRead, tailReaderOf } from './feed-read.ts';
+import { FeedRead, positionArgOf, tailReaderOf } from './feed-read.ts';
 
 type Result = FeedPage | FeedFailure | undefined;
 
@@ -64,9 +64,9 @@ class TailFollower implements TailReader {
   #onPage: (() => void) | undefined;
 
   constructor(call: Call, wake: () => void) {
-    this.request = new FeedRead(call);
+    this.position = positionArgOf(call);
+    this.request = new FeedRead(call, this.position);
     this.prefix = this.request.options.prefix;
-    this.position = positionOf(this.request.cursor);
     this.#call = call;
     this.#wake = wake;
   }

@@ -15,6 +15,7 @@ import { type FeedStatus, feedStatusOf } from './feed-totals.ts';
 import { FeedTrimmer } from './feed-trimmer.ts';
 import { FeedWriter } from './feed-writer.ts';
 import { unrenewedLoss, noteRenewedFeeds } from './lost-writes.ts';
+import { ReaderLag } from './reader-lag.ts';
 
 const ALL_POSITIONS = [{ from: 0, to: 0xffffffff }];
 const LAST_GROUP = (1 << SLOT_GROUP_BITS) - 1;
@@ -26,6 +27,7 @@ export class ChangeFeeds {
   readonly #logs: FeedLogs;
   readonly #trimmer: FeedTrimmer;
   readonly #tails = new Map<number, FeedTail>();
+  readonly #lags = new Map<number, ReaderLag>();
 
   constructor(deps: FeedDeps) {
     this.#deps = deps;
@@ -43,7 +45,14 @@ export class ChangeFeeds {
   /** By database, the totals of the logs that this node leads. They may be half a minute old. */
   ledLogs(): Map<number, FeedStatus> {
     const nowMs = this.#deps.clock.wallMs();
-    return new Map([...this.#trimmer.totals].map(([db, totals]) => [db, feedStatusOf(totals, nowMs)]));
+    return new Map(
+      [...this.#trimmer.totals].map(([db, totals]) => [db, feedStatusOf(totals, nowMs, this.lagSeconds(db))]),
+    );
+  }
+
+  /** See `ReaderLag`. */
+  lagSeconds(db: number): number {
+    return this.#lags.get(db)?.seconds(this.#deps.ports.clock.monotonicMs()) ?? 0;
   }
 
   begin(): void {
@@ -86,7 +95,23 @@ export class ChangeFeeds {
 
   /** See `FeedReader`. */
   read(db: number, positions: readonly RingPositionRange[], query: FeedQuery): Promise<FeedShare> {
-    return new FeedReader(this.#deps, this.#logs, query).read(db, positions);
+    return this.#read(this.#logs, db, positions, query);
+  }
+
+  async #read(
+    logs: FeedLogs,
+    db: number,
+    positions: readonly RingPositionRange[],
+    query: FeedQuery,
+  ): Promise<FeedShare> {
+    const { clock, ports } = this.#deps;
+    const reader = new FeedReader(this.#deps, logs, query);
+    const share = await reader.read(db, positions);
+    if (reader.oldestMs === Infinity) return share;
+    const lag = this.#lags.get(db) ?? new ReaderLag();
+    this.#lags.set(db, lag);
+    lag.note(ports.clock.monotonicMs(), clock.wallMs() - reader.oldestMs, share.isCurrent);
+    return share;
   }
 
   /** For a standalone node. Resolves when the edit is durable. */
@@ -107,7 +132,7 @@ export class ChangeFeeds {
     for (;;) {
       const { refusedBatches } = engine;
       const logs = new FeedLogs(engine);
-      const share = await new FeedReader(this.#deps, logs, query).read(db, ALL_POSITIONS);
+      const share = await this.#read(logs, db, ALL_POSITIONS, query);
       if (ports.probe.planted('feed-read-before-commit')) return share;
       if (await this.#isDurable(logs.pendingBatch, refusedBatches)) return share;
     }

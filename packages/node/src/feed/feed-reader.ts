@@ -26,6 +26,8 @@ interface OpenLog extends LogId {
 }
 
 export class FeedReader {
+  /** The time of the oldest entry that has been read. */
+  oldestMs: number = Infinity;
   readonly #deps: FeedDeps;
   readonly #logs: FeedLogs;
   readonly #query: FeedQuery;
@@ -108,8 +110,9 @@ export class FeedReader {
     return true;
   }
 
-  #take({ check, changes }: LogEntry): number {
+  #take({ check, timeMs, changes }: LogEntry): number {
     const { prefix } = this.#query;
+    this.oldestMs = Math.min(this.oldestMs, timeMs);
     for (const { event, key } of decodeChanges(changes)) {
       if (!hasPrefix(key, prefix) && event !== 'all') continue;
       writeChange(this.#changes, event, key, 0, key.length);

@@ -15,12 +15,18 @@ export interface FeedStatus {
   readonly sizeBytes: number;
   /** The age of the oldest entry, if there is one. */
   readonly ageSeconds: number | null;
+  /** How far the slowest reader of the last minute was behind: the age of the oldest entry in its page. */
+  readonly lagSeconds: number;
 }
 
-export function feedStatusOf({ runningLogs, keepSeconds, sizeBytes, oldestMs }: FeedTotals, nowMs: number): FeedStatus {
+export function feedStatusOf(
+  { runningLogs, keepSeconds, sizeBytes, oldestMs }: FeedTotals,
+  nowMs: number,
+  lagSeconds: number,
+): FeedStatus {
   const state = runningLogs === SLOT_GROUP_COUNT ? 'on' : runningLogs === 0 ? 'off' : 'partial';
   const ageSeconds = oldestMs === 0 ? null : Math.max(0, Math.floor((nowMs - oldestMs) / 1000));
-  return { state, keepSeconds, sizeBytes, ageSeconds };
+  return { state, keepSeconds, sizeBytes, ageSeconds, lagSeconds };
 }
 
 export function addHead(

@@ -9,6 +9,8 @@ import type { PageDeps, PageSources } from '../scan/page-sources.ts';
 import { type AskedPositions, NOT_HERE, SourceCheck } from '../scan/source-check.ts';
 import { FeedRenewal } from './feed-renewal.ts';
 
+const PROTOCOL_OF_LAGS = 7;
+
 const RENEWING = 'the feed is being restarted after a loss of writes: try again';
 
 /** The timeout of a request to shorten a feed. The guard repeats a request that has failed. */
@@ -82,14 +84,16 @@ export class RingFeeds {
   }
 
   async #serveRead(ask: Extract<RequestBody, { kind: 'read-feed' }>, deadlineMs: number): Promise<ReplyBody> {
-    const { node } = this.#deps;
+    const { node, peers } = this.#deps;
     const check = new SourceCheck(this.#deps, ask);
     if (!check.begin()) return NOT_HERE;
     if (this.#renewal.isDue(ask.bucket)) return refusalReply('rebuilding', RENEWING);
     const share = await node.whileOpen(node.feeds.read(ask.bucket, ask.ranges, ask));
     const isError = share.isOvertaken || share.totals.runningLogs < share.logs;
     const skipsCheck = node.probe.planted(isError ? 'feed-deposed-leader-resyncs' : 'feed-read-before-commit');
-    return skipsCheck || (await check.confirm(deadlineMs)) ? { kind: 'feed-share', ...share } : NOT_HERE;
+    const hasLag = ask.after === undefined && peers.protocols.allHave(PROTOCOL_OF_LAGS);
+    const lag = hasLag && { foundChecks: 0, ...share, lagSeconds: node.feeds.lagSeconds(ask.bucket) };
+    return skipsCheck || (await check.confirm(deadlineMs)) ? { kind: 'feed-share', ...(lag || share) } : NOT_HERE;
   }
 }
 

@@ -57,6 +57,11 @@ export const ENGINE_METRICS: readonly Metric[] = defineMetrics({
     labels: ['db'],
     read: ({ feeds }) => [...feeds].map(([db, { ageSeconds }]): Sample => [{ db: String(db) }, ageSeconds ?? 0]),
   },
+  torc_feed_reader_lag_seconds: {
+    help: 'How far the slowest reader of the change feed was behind in the last minute, in the partitions that this node leads.',
+    labels: ['db'],
+    read: ({ feeds }) => [...feeds].map(([db, { lagSeconds }]): Sample => [{ db: String(db) }, lagSeconds]),
+  },
   torc_feed_shortened_bytes_total: {
     help: 'Uncompressed size of the entries of change feeds that were deleted early because this node was short of disk space.',
     labels: ['db'],

@@ -56,6 +56,8 @@ export interface FeedShare {
   readonly changes: Uint8Array;
   /** The sum of the checks at the query's places that had none, modulo 2^32, unless it is 0. Since protocol 7. */
   readonly foundChecks?: number | undefined;
+  /** The lag of the leader's slowest reader, if the query has no places. It needs `foundChecks`. Since protocol 7. */
+  readonly lagSeconds?: number | undefined;
 }
 
 export interface EditFeedRequest extends PositionsRequest, FeedEdit {

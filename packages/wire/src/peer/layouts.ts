@@ -78,6 +78,7 @@ const feedShare = {
   places: feedPlaces,
   changes: document,
   foundChecks: trailing(u32),
+  lagSeconds: trailing(u32),
 };
 /** An exclusive bound is one byte longer than its key. */
 const nameBound = blob('engineKeyBytes');

@@ -167,8 +167,8 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
       places: feedPlaces,
       changes: bytes,
     },
-    { foundChecks: u32 },
-  ),
+    { foundChecks: u32, lagSeconds: u32 },
+  ).filter((share) => 'foundChecks' in share || !('lagSeconds' in share)),
   greet: fields({ kind: only('greet'), ...request, ...start }, { after: fields(start) }),
   greeted: fields({ kind: only('greeted'), ...reply, epoch: u53 }, { knows: fields(start) }),
   'change-replicas': fields({
