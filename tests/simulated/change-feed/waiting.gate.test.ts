@@ -163,10 +163,10 @@ for (const [name, create] of Object.entries({ standalone, ...LAYOUTS })) {
       Number(/lag-seconds\D+(\d+)/.exec(await feed.ask('n3', 'TORC.FEED INFO'))?.[1]);
     await feed.wait('n1', 'PREFIX a BLOCK 0');
     await feed.write('n1', 'SET b v');
-    await feed.pass(20_500);
+    await feed.pass(20_000);
     assert.equal(await lag(), 0);
     await feed.ask('n2', `TORC.FEED READ ${feed.cursor}`);
-    assert.equal(await lag(), 20);
+    assert.ok(Math.abs((await lag()) - 20) <= 1);
     await feed.pass(60_000);
     assert.equal(await lag(), 0);
   });

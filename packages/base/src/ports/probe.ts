@@ -223,6 +223,7 @@ export const PLANTED_BUGS = [
   'feed-reread-from-copy',
   'feed-cursor-after-listing',
   'feed-cursor-saved-early',
+  'feed-loses-wake-up',
 ] as const;
 
 export type PlantedBug = (typeof PLANTED_BUGS)[number];

@@ -79,6 +79,7 @@ export class FeedTail {
   readonly #db: number;
   readonly #read: ReadTail;
   readonly #onClosed: () => void;
+  readonly #losesWakeUps: boolean;
   readonly #readers = new Set<TailReader>();
   /** A prefix outlasts its reader, which usually returns at once. */
   #prefixes = new Set<string>();
@@ -97,6 +98,7 @@ export class FeedTail {
     this.#db = db;
     this.#read = read;
     this.#onClosed = onClosed;
+    this.#losesWakeUps = deps.ports.probe.planted('feed-loses-wake-up');
   }
 
   add(reader: TailReader): void {
@@ -155,7 +157,7 @@ export class FeedTail {
     if (this.#condition === undefined) this.#endWait();
     const condition = (this.#condition ??= FeedCondition.of(this.#db, this.#prefixes));
     this.#wait ??= waits.open(condition.encode(), condition, {
-      woken: () => this.readSoon(),
+      woken: () => (this.#isReading && this.#losesWakeUps ? undefined : this.readSoon()),
       stopped: () => this.#stop(),
     });
     if (this.#wait === undefined) return NO_MEMORY;

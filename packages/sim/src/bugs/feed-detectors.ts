@@ -37,6 +37,7 @@ export const FEED_DETECTORS: Readonly<Record<Extract<PlantedBug, `feed-${string}
   'feed-reread-from-copy': copyingRun,
   'feed-cursor-after-listing': copyingRun,
   'feed-cursor-saved-early': copyingRun,
+  'feed-loses-wake-up': copyingRun,
 };
 
 function scenario(name: FeedScenarioName): BugDetector {

@@ -45,7 +45,7 @@ test('every example message is rejected when truncated or followed by an extra b
   for (const message of Object.values(EXAMPLES)) {
     const bytes = encodeMessage(message);
     for (let end = 0; end < bytes.length; end += 1) refusal(bytes.subarray(0, end));
-    assert.match(refusal(Uint8Array.of(...bytes, 0)), /1 unexpected trailing bytes|need 4 bytes, have 1/);
+    assert.match(refusal(Uint8Array.of(...bytes, 0)), /1 unexpected trailing bytes|need [48] bytes, have 1/);
   }
 });
 

@@ -15,8 +15,8 @@ import { type CursorAge, FeedClient, type FeedRun } from './feed-client.ts';
 const BLOCK_MS = 8000;
 const WITNESS_INTERVAL_MS = 250;
 
-/** The node's shared read may be waiting for a lost message until its timeout. */
-const WITNESSES: number = COMMAND_TIMEOUT_MS / WITNESS_INTERVAL_MS + 2;
+/** During faults, the node's shared read may be waiting for a lost message until its timeout. */
+const WITNESSES = { faults: COMMAND_TIMEOUT_MS / WITNESS_INTERVAL_MS + 2, healed: 2 };
 
 /** The write may come before, during or after the readers' first reads. */
 const MAX_WRITE_DELAYS_MS = [1, 10, 100, 2000];
@@ -34,6 +34,7 @@ export class WakeUpChecker {
   readonly #random: SimRandom;
   readonly #client: FeedClient;
   #count = 0;
+  #phase: keyof typeof WITNESSES = 'faults';
 
   constructor(run: FeedRun, random: SimRandom) {
     this.#run = run;
@@ -41,7 +42,8 @@ export class WakeUpChecker {
     this.#client = new FeedClient(run, LWW_DB, random.fork('client'));
   }
 
-  async runRound(): Promise<void> {
+  async runRound(phase: 'faults' | 'healed'): Promise<void> {
+    this.#phase = phase;
     await succeeds(this.#runRound());
   }
 
@@ -65,7 +67,7 @@ export class WakeUpChecker {
       await Promise.race([waited, world.sleep(WITNESS_INTERVAL_MS)]);
       if (!reader.isWaiting) break;
       witnesses = (await this.#isReadable(at, round)) ? witnesses + 1 : 0;
-      if (witnesses === WITNESSES && reader.isWaiting)
+      if (witnesses === WITNESSES[this.#phase] && reader.isWaiting)
         violations.push(`a wake-up for ${round.key} is lost at ${at.id}`);
     }
     await waited;

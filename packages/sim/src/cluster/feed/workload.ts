@@ -16,12 +16,15 @@ const STOP_CHANCE = 0.002;
 const FINAL_POLLS = 120;
 /** A round of waiting readers takes as long as many other operations. */
 const WAITING_CHANCE = 0.1;
+/** Other waiting readers cause reads that hide a lost wake-up, so some rounds run alone. */
+const FINAL_WAITING_ROUNDS = 8;
 
 export class FeedWorkload {
   readonly #plan: ClusterPlan;
   readonly #run: FeedRun;
   readonly #random: SimRandom;
   readonly #keepers: readonly CopyKeeper[];
+  readonly #wakeUps: WakeUpChecker;
 
   constructor(plan: ClusterPlan, world: ClusterWorld, random: SimRandom) {
     const { eviction, flushes } = plan.workload;
@@ -40,12 +43,12 @@ export class FeedWorkload {
       reportedCuts: new ReportedCuts(world),
     };
     this.#random = random;
+    this.#wakeUps = new WakeUpChecker(this.#run, random.fork('wake-ups'));
     this.#keepers = databases.map((db) => new CopyKeeper(this.#run, db, random.fork(`copy ${db}`)));
   }
 
   async run(): Promise<void> {
     const checker = new EntryChecker(this.#run, this.#random.fork('entries'));
-    const wakeUps = new WakeUpChecker(this.#run, this.#random.fork('wake-ups'));
     const repeat = async (name: string, step: () => Promise<void>): Promise<void> => {
       for (const wait = this.#pacerOf(name); await wait(); ) await step();
     };
@@ -53,7 +56,9 @@ export class FeedWorkload {
       ...this.#keepers.map((keeper) => keeper.run(this.#pacerOf(`copy ${keeper.client.db}`))),
       repeat('writer', () => checker.write()),
       repeat('reader', () => checker.read()),
-      repeat('waiting', async () => (this.#random.chance(WAITING_CHANCE) ? wakeUps.runRound() : undefined)),
+      repeat('waiting', async () =>
+        this.#random.chance(WAITING_CHANCE) ? this.#wakeUps.runRound('faults') : undefined,
+      ),
       repeat('operator', () => this.#sometimesStop()),
     ]);
   }
@@ -71,6 +76,7 @@ export class FeedWorkload {
       await world.settle(keeper.run(wait, true));
       if (keeper.passedAudits < wanted) violations.push(`the copy of database ${keeper.client.db} does not converge`);
     }
+    for (let round = 0; round < FINAL_WAITING_ROUNDS; round += 1) await world.settle(this.#wakeUps.runRound('healed'));
     reportedCuts.close();
     return [...new Set(violations)].map((what) => `change feed: ${what}`);
   }
