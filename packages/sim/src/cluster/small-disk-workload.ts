@@ -72,7 +72,9 @@ export class SmallDiskWorkload {
       await world.sleep(random.pick([0, 5000, 40_000]));
       if (!(await this.#delete())) return void this.#violations.push('the keys cannot be deleted');
       await this.#watchRecovery();
-      await world.sleep(Math.min(random.below(240_000), Math.max(endMs - world.scheduler.nowMs(), 0)));
+      await world.sleep(
+        Math.min(random.fraction() * (this.#plan.lastsMs / 5), Math.max(endMs - world.scheduler.nowMs(), 0)),
+      );
     } while (world.scheduler.nowMs() < endMs && this.#violations.length === 0);
   }
 
