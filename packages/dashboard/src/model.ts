@@ -190,7 +190,7 @@ export interface FeedSummary {
   readonly isPartial: boolean;
   readonly keepSeconds: number;
   /** How far the slowest reader of the last minute was behind, or 0. */
-  readonly lagSeconds?: number;
+  readonly lagSeconds: number;
   readonly sizeBytes: number;
 }
 

@@ -389,7 +389,7 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
     assert.deepEqual([await client.command('ACL', 'LOG'), visit.faults], [[], []]);
   });
 
-  test('shows the feed and the key index of a database, even if it is empty', async () => {
+  test('shows the feed and the key index of an empty database, and the lag of a reader', async () => {
     using writer = await RawRespClient.connect(ring.node(2).port);
     for (const line of ['SELECT 5', 'TORC.FEED START', 'SELECT 6', 'TORC.RANGE a'])
       await writer.command(...line.split(' '));
@@ -398,9 +398,16 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
     const feed = card.getByRole('row', { name: /^5 on keeps 24 h.* none is behind none$/ });
     await feed.waitFor();
     await card.getByRole('row', { name: '6 none – complete', exact: true }).waitFor();
+    await writer.command('SELECT', '5');
+    const cursor = (await writer.command('TORC.FEED', 'CURSOR')) as Buffer;
+    await writer.command('SET', 'unread', 'v');
+    await until('the lag of a reader that makes no progress is shown', 60_000, async () => {
+      await writer.command('TORC.FEED', 'READ', cursor);
+      return card.getByText(/^\d+ s behind$/).isVisible();
+    });
     await visit.assertAccessible('dark');
-    for (const line of ['SELECT 5', 'TORC.FEED STOP']) await writer.command(...line.split(' '));
-    await feed.waitFor({ state: 'detached' });
+    await writer.command('TORC.FEED', 'STOP');
+    await card.getByText('keeps 24 h').waitFor({ state: 'detached' });
   });
 
   test('works behind a proxy with a prefix, which fails and then switches to another node', async () => {

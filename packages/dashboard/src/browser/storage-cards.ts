@@ -55,7 +55,7 @@ function feedsAndIndexesCard(databases: readonly DatabaseSummary[]): View {
     { title: 'Key index', cell: ({ keyIndex }) => (keyIndex ? keyIndexState(keyIndex) : 'none') },
   ];
   const list = scrollableRegion('List of feeds and key indexes', table(columns, rows));
-  return rows.length > 0 && card('feeds', 'Feeds and key indexes', '', list);
+  return rows.length > 0 && card('feeds', 'Feeds and key indexes', 'Only readers of the last minute count', list);
 }
 
 function feedState(feed: DatabaseSummary['feed']): View {
@@ -70,7 +70,7 @@ function feedState(feed: DatabaseSummary['feed']): View {
 
 function readerLag(feed: DatabaseSummary['feed']): View {
   if (feed === null || feed === 'unknown') return UNKNOWN_VALUE_TEXT;
-  const { lagSeconds = 0, keepSeconds } = feed;
+  const { lagSeconds, keepSeconds } = feed;
   if (lagSeconds === 0) return 'none is behind';
   const tone = lagSeconds >= LAG_WARNING_SHARE * keepSeconds ? 'warning' : 'busy';
   return htmlElement('span', `state ${tone}`, `${durationText(lagSeconds)} behind`);
