@@ -3,7 +3,8 @@
  *
  * 1. A listing begins after its cursor was taken, so the feed names every key that changes during it.
  * 2. A page has a cursor only if it and the earlier pages have every change up to there.
- * 3. A read waits only if the last page was current, because the reader would not learn that it has caught up.
+ * 3. A listing may name a key after its deletion, so the deletes that are read during a listing follow it.
+ * 4. A read waits only if the last page was current, because the reader would not learn that it has caught up.
  */
 import { bytesToMapKey } from './bytes.ts';
 import { isTransient, TorcError } from './errors.ts';
@@ -55,6 +56,9 @@ const RETRY_MS = 250;
 const EMPTY_PAGE_MS = 5000;
 /** A listing reads the feed this often, so that its cursor stays within the retention, which is at least 1 s. */
 const CATCH_UP_MS = 500;
+/** With this many deletes held back, a listing stops reading the feed. */
+const MAX_HELD_DELETES = 100_000;
+const DELETES_PER_PAGE = 1000;
 const MAX_OVERTAKEN_LISTINGS = 3;
 
 /** The other causes of `resync` do not depend on the reader's speed. */
@@ -65,7 +69,8 @@ const PLAIN = { beginsListing: false, endsListing: false, isCurrent: false };
 type Pages<Change, Result> = AsyncGenerator<ChangePage<Change>, Result, undefined>;
 
 export async function* followFeed<Change>(source: FeedSource<Change>, saved: string | undefined): Pages<Change, void> {
-  if (saved !== undefined) yield* changesAfter(source, saved);
+  const refusal = saved === undefined ? undefined : yield* changesAfter(source, saved);
+  if (refusal !== undefined) source.onRetry?.(refusal);
   for (let overtaken = 0; ; ) {
     const listed = yield* listing(source);
     const failure = typeof listed === 'string' ? yield* changesAfter(source, listed) : listed;
@@ -83,16 +88,25 @@ async function* listing<Change>(source: FeedSource<Change>): Pages<Change, strin
   let cursor = await untilDone(source, () => source.takeCursor());
   let dueMs = source.monotonicMs() + CATCH_UP_MS;
   let beginsListing = true;
+  const deletes = new Map<string, KeyChange>();
   const pageOf = (changes: Change[]): ChangePage<Change> => {
     const page = { ...PLAIN, beginsListing, changes, cursor: undefined };
     beginsListing = false;
     return page;
   };
   async function* catchUp(): Pages<Change, TorcError | undefined> {
-    while (source.monotonicMs() >= dueMs) {
+    // The listing must advance even if the writers are faster than this reader.
+    const endMs = source.monotonicMs() + CATCH_UP_MS;
+    while (source.monotonicMs() >= dueMs && source.monotonicMs() <= endMs && deletes.size < MAX_HELD_DELETES) {
       const reply = await readAfter(source, cursor, false);
       if (reply instanceof TorcError) return reply;
-      for await (const { changes } of fetchAll(source, newestOfEachKey(reply.changes))) yield pageOf(changes);
+      const newest = newestOfEachKey(reply.changes);
+      for (const change of newest) {
+        if (change.event === 'write') deletes.delete(bytesToMapKey(change.key));
+        else deletes.set(bytesToMapKey(change.key), { ...change, key: Uint8Array.from(change.key) });
+      }
+      const writes = newest.filter(({ event }) => event === 'write');
+      for await (const { changes } of fetchAll(source, writes)) yield pageOf(changes);
       if (reply.isCurrent || reply.cursor === cursor) dueMs = source.monotonicMs() + CATCH_UP_MS;
       ({ cursor } = reply);
     }
@@ -108,6 +122,8 @@ async function* listing<Change>(source: FeedSource<Change>): Pages<Change, strin
     if ((failure = yield* catchUp())) return failure;
   }
   if (failure !== undefined) return failure;
+  for (const held = [...deletes.values()]; held.length > 0; )
+    for await (const { changes } of fetchAll(source, held.splice(0, DELETES_PER_PAGE))) yield pageOf(changes);
   yield { ...pageOf([]), endsListing: true, cursor };
   return cursor;
 }

@@ -31,16 +31,27 @@ async function begin(script: ReplyScript) {
   return { platform, store, next, requests: () => platform.seen.filter((line) => line.includes('TORC.FEED')) };
 }
 
-it('a listing outlasts the retention, also while it finds no keys', async () => {
+it('a listing outlasts the retention, also while it finds no keys, and ends with the deletes made meanwhile', async () => {
   const { platform, store, next } = await begin(([name, action = '', cursor = '']): string => {
     const now = V2 + platform.nowMs;
     if (name === 'TORC.SCAN') {
       platform.nowMs += 300;
-      return encode(action === '9' ? ['0', ['last']] : [String(Number(action) + 1), action === '0' ? ['first'] : []]);
+      return encode(
+        action === '9' ? ['0', ['gone', 'last']] : [String(Number(action) + 1), action === '0' ? ['first'] : []],
+      );
     }
     if (action === 'CURSOR') return encode(now);
     if (platform.nowMs - Number(cursor.slice(V2.length)) > 1000) return OVERTAKEN;
-    return encode([now, 1, cursor === `${V2}0` ? [['delete', 'first']] : []]);
+    return encode([
+      now,
+      1,
+      cursor === `${V2}0`
+        ? [
+            ['delete', 'first'],
+            ['delete', 'gone'],
+          ]
+        : [],
+    ]);
   });
   const pages = store.changes({ onRetry: assert.ifError });
   const seen: string[] = [];
@@ -48,7 +59,7 @@ it('a listing outlasts the retention, also while it finds no keys', async () => 
     assert.deepEqual([page.beginsListing, page.cursor !== undefined], [seen.length === 0, page.endsListing]);
     seen.push(...page.changes.map(({ event, key }) => `${event} ${key.toString()}`));
   }
-  assert.deepEqual(seen, ['write first', 'delete first', 'write last']);
+  assert.deepEqual(seen, ['write first', 'write gone', 'write last', 'delete first', 'delete gone']);
 });
 
 it('every listing in vain is reported, and the third in a row that is overtaken ends the loop', async () => {
