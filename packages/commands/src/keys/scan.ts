@@ -88,7 +88,8 @@ async function scanPage(call: Call, isExact: boolean): Promise<ReplyRenderer> {
   for (;;) {
     const read = new LocalRead(asked);
     const end = await call.node.keys(db, localRange(call, asked, builder), read.visit);
-    const page = builder.add({ cursor: cursorAfter(call, end), keys: read.keys }, read.examined);
+    const examined = call.session.closing ? Infinity : read.examined;
+    const page = builder.add({ cursor: cursorAfter(call, end), keys: read.keys }, examined);
     if (page !== undefined) return reply.endingWith(page);
   }
 }
