@@ -45,6 +45,7 @@ export function ringEntryOf<Member extends Membership>(
         if (!(error instanceof DiskError && error.code === 'full' && new DiskReserve(disk).release())) throw error;
         return files.ownBoots.add(start);
       });
+      if (parts.engine.isFull) parts.engine.parts.reserve.restoreLastPart();
       return () => compose({ node, parts, listener, files, start, isolation, random, disk });
     };
   };

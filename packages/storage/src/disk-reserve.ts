@@ -23,11 +23,8 @@ const PIECE_BYTES = 256 * 1024;
  */
 const RESERVE_PER_DATA_BYTE = 8;
 
-/**
- * The last part is `share` of the reserve, in whole steps and up to `maxBytes`. On a full disk it takes at most
- * `spaceShare` of the space that is left.
- */
-const LAST_PART = { share: 1 / 2, stepBytes: 16 * 1024, maxBytes: 4 * 1024 * 1024, spaceShare: 7 / 8 };
+/** The last part is `share` of the reserve, in whole steps and up to `maxBytes`. `keptShare` of it is never lent. */
+const LAST_PART = { share: 1 / 2, stepBytes: 16 * 1024, maxBytes: 4 * 1024 * 1024, keptShare: 1 / 8 };
 
 type ReserveSizes = Pick<EngineOptions, 'reserveBytes' | 'reserveStepBytes'>;
 
@@ -42,7 +39,8 @@ export class DiskReserve {
   #isReleased = false;
   /** It does not follow the data on a full disk, where it would take the space that deletes need. */
   #lastPartBytes = 0;
-  #isLastPartShared = false;
+  /** The size to which the last part is cut while it is shared. */
+  #sharedBytes: number | undefined;
   /** Whether the file exists, and is below its maximum size. */
   mayGrow = false;
   /** The engine's latest error for lack of space. Undefined once the file has been restored. */
@@ -145,9 +143,7 @@ export class DiskReserve {
   /** Takes back what a start has spent of the last part, as far as there is space. */
   restoreLastPart(): void {
     try {
-      if (this.#keptBytes === 0) return;
-      const affordableBytes = Math.floor(LAST_PART.spaceShare * (this.#trimTo(Infinity) + freeDiskBytes(this.#disk)));
-      this.#extendTo(Math.min(this.#keptBytes, affordableBytes));
+      if (this.#keptBytes > 0) this.#extendTo(this.#keptBytes);
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
     }
@@ -155,17 +151,19 @@ export class DiskReserve {
 
   /** Frees half of the last part too, for a caller that is about to free much more. */
   setLastPartShared(isShared: boolean): void {
-    this.#isLastPartShared = isShared;
+    this.#sharedBytes = undefined;
+    if (!isShared) return;
     try {
-      if (isShared) this.release();
+      const heldBytes = Math.min(this.#trimTo(Infinity), this.#lastPartBytes);
+      this.#sharedBytes = Math.ceil(Math.max(heldBytes / 2, LAST_PART.keptShare * this.#lastPartBytes));
+      this.release();
     } catch (error) {
-      // The next write that does not fit releases it.
       if (!(error instanceof DiskError)) throw error;
     }
   }
 
   get #keptBytes(): number {
-    return this.#lastPartBytes / (this.#isLastPartShared ? 2 : 1);
+    return this.#sharedBytes ?? this.#lastPartBytes;
   }
 
   #releaseTo(keptBytes: number): boolean {

@@ -200,8 +200,8 @@ export const NODE_STOPPING_FLAG = 2;
 export const NO_ROOM_FLAG = 4;
 /** The node asks its leaders for permission to delete its suspended replicas. */
 export const WANTS_REBUILD_FLAG = 8;
-/** The node's replicas would not fit on its disk even without the reserve. */
-export const TOO_SMALL_FLAG = 16;
+/** A full copy would not fit on the node's disk, even with its reserve. */
+export const NO_COPY_FLAG = 16;
 
 export interface Ack {
   readonly type: 'ack';

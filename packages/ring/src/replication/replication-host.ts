@@ -190,6 +190,7 @@ export class ReplicationHost {
       clock,
       probe,
       node,
+      peers,
       ring,
       recoveryStatus,
       requests,

@@ -277,6 +277,7 @@ export class ClusterRun {
     if (this.#ranges !== undefined) running.push(this.#ranges.run(plan.workload));
     await world.settle(Promise.all(running), MAX_TURNS * plannedHoursOf(plan));
     await world.settle(layouts.end());
+    this.#violations.push(...(this.#smallDisks?.violations ?? []));
   }
 
   async #heal(): Promise<void> {
@@ -306,7 +307,6 @@ export class ClusterRun {
     this.#violations.push(...((await this.#flushes?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#collections?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#eviction?.checkFinalState()) ?? []));
-    this.#violations.push(...(this.#smallDisks?.checkFinalState() ?? []));
     this.#violations.push(...((await this.#overloads?.checkFinalState()) ?? []));
     this.#violations.push(...(await this.#settings.checkFinalState()));
     this.#violations.push(...this.#faults.losses.checkReports());
@@ -346,7 +346,8 @@ export class ClusterRun {
       this.#faults.operator.resumeAll();
       stopNodesWhosePeersAllLeft(world);
       await world.pass(LOOK_EVERY_MS);
-      left = [...(this.#smallDisks?.fullDiskProblems() ?? []), ...convergenceProblems(world, keys)];
+      left = convergenceProblems(world, keys);
+      if (left.length === 0) left = this.#smallDisks?.problems() ?? [];
       if (left.length === 0) break;
     }
     return left;

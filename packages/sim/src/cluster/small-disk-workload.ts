@@ -78,21 +78,23 @@ export class SmallDiskWorkload {
     } while (world.scheduler.nowMs() < endMs && this.#violations.length === 0);
   }
 
-  /** Call when the ring has healed. */
-  checkFinalState(): string[] {
-    const keys = KEYS.map((key) => ({ db: BALLAST_DB, key }));
-    const problems = [...this.#violations, ...convergenceProblems(this.#world, keys)];
-    return problems.map((what) => `small disks: ${what}`);
+  get violations(): string[] {
+    return this.#violations.map((what) => `small disks: ${what}`);
   }
 
-  /** Describes the members whose disks are full. */
-  fullDiskProblems(): string[] {
+  /** Describes what must still heal. */
+  problems(): string[] {
+    const keys = KEYS.map((key) => ({ db: BALLAST_DB, key }));
+    return [...this.#fullDiskProblems(), ...convergenceProblems(this.#world, keys)];
+  }
+
+  #fullDiskProblems(): string[] {
     const full = this.#world.members.filter(({ member }) => member?.node.engine.isFull === true);
     return full.map(({ id, disk }) => `${id} has a full disk, with ${disk.freeBytes()} bytes free`);
   }
 
   #problem(): string | undefined {
-    return this.fullDiskProblems()[0] ?? memberProblems(this.#world)[0];
+    return this.#fullDiskProblems()[0] ?? memberProblems(this.#world)[0];
   }
 
   async #delete(): Promise<boolean> {

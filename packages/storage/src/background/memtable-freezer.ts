@@ -10,9 +10,13 @@ import type { Memtable } from '../memtable/memtable.ts';
 import type { RefCountedMemtable } from '../memtable/memtable-set.ts';
 import type { EngineOptions } from '../options.ts';
 import { runInBackground } from '../background-errors.ts';
+import { freeDiskBytes } from './space-budget.ts';
 
 /** Flush when there are more log segments than this, even if they are small. Every startup creates one. */
 const MAX_SEGMENTS = 64;
+
+/** The free space is checked this many times while a memtable fills. */
+const SPACE_CHECKS = 8;
 
 export interface MemtableFreezerHooks {
   /** Number of log segments when the engine opened. */
@@ -35,6 +39,8 @@ export class MemtableFreezer {
   readonly #hooks: MemtableFreezerHooks;
   readonly #dropsLog: boolean;
   #freezing = false;
+  /** The size of the active memtable when the free space was last checked. */
+  #checkedBytes = 0;
   #frozenAtBytes: number;
   #segmentCount: number;
 
@@ -75,8 +81,16 @@ export class MemtableFreezer {
 
   #isDue(): boolean {
     const { memtableBytes, logBytes } = this.#options;
-    if (this.#parts.memtables.active.memtable.usedBytes >= memtableBytes) return true;
+    const { usedBytes } = this.#parts.memtables.active.memtable;
+    if (usedBytes >= memtableBytes || this.#isOutgrowingDisk(usedBytes)) return true;
     return this.activeLogBytes >= logBytes || this.#segmentCount > MAX_SEGMENTS;
+  }
+
+  /** A memtable must still fit when the disk fills up, or its log could never be freed. */
+  #isOutgrowingDisk(usedBytes: number): boolean {
+    if (usedBytes < this.#checkedBytes + this.#options.memtableBytes / SPACE_CHECKS) return false;
+    this.#checkedBytes = usedBytes;
+    return 2 * usedBytes > Math.max(this.#parts.reserve.wantedBytes, freeDiskBytes(this.#ports.disk));
   }
 
   async #freezeSoon(): Promise<void> {
@@ -122,6 +136,7 @@ export class MemtableFreezer {
     if (this.#dropsLog) this.#dropLog(logFloor);
     this.#frozenAtBytes = this.#log.writtenBytes;
     this.#segmentCount = 1;
+    this.#checkedBytes = 0;
     this.#hooks.frozen(memtables.active.memtable, logFloor);
     budget.setMemtables(memtables.heldBytes);
     return held;

@@ -13,7 +13,7 @@ import { isCommitted } from '../leader/commits.ts';
 import type { LeaderState } from '../leader/leader-state.ts';
 import type { Leader } from '../leader/leader.ts';
 import type { OutgoingStream } from '../leader/outgoing-stream.ts';
-import { NO_ROOM_FLAG, TOO_SMALL_FLAG, WANTS_REBUILD_FLAG } from '../messages.ts';
+import { NO_COPY_FLAG, NO_ROOM_FLAG, WANTS_REBUILD_FLAG } from '../messages.ts';
 import type { ReplicationProtocolContext } from '../protocol-context.ts';
 
 const NOTHING = new Uint8Array(0);
@@ -32,7 +32,7 @@ export class FollowerSuspension {
    * following, because the deletes free its space too.
    */
   isDue(stream: OutgoingStream, state: LeaderState, isCurrent: boolean): boolean {
-    if (!isCurrent && this.#context.hasCondition(stream.to, TOO_SMALL_FLAG)) return true;
+    if (!isCurrent && this.#context.hasCondition(stream.to, NO_COPY_FLAG)) return true;
     if (!this.#context.hasCondition(stream.to, NO_ROOM_FLAG) || !state.hasMajority) return false;
     const withRoom = this.#context.replicasWithRoom(state).filter((node) => node !== stream.to);
     return !isCurrent || withRoom.length >= state.replica.majority;
@@ -63,7 +63,7 @@ export class FollowerSuspension {
       return;
     }
     if (!this.isDue(stream, state, false)) return this.#leader.restartCatchUp(stream, state);
-    if (progress.isReleased || !this.#context.hasCondition(stream.to, WANTS_REBUILD_FLAG)) return;
+    if (progress.isReleased || !state.hasMajority || !this.#context.hasCondition(stream.to, WANTS_REBUILD_FLAG)) return;
     if (isCommitted(state, progress.touched)) this.#beginEmptyCopy(stream, state, progress.touched, true);
     else this.#context.mayNeedSuspension = true;
   }

@@ -6,7 +6,7 @@
  * - `rebuilding`: waiting has stopped freeing space. It deletes the replicas that their leaders have released.
  */
 import { DiskError } from '@torc/base/errors';
-import { DISK_FULL_FLAG, NO_ROOM_FLAG, TOO_SMALL_FLAG, WANTS_REBUILD_FLAG } from '@torc/cluster/replication/messages';
+import { DISK_FULL_FLAG, NO_COPY_FLAG, NO_ROOM_FLAG, WANTS_REBUILD_FLAG } from '@torc/cluster/replication/messages';
 import type { ReplicaMaintenance } from '@torc/cluster/replication/replica-maintenance';
 import { runInBackground } from '@torc/storage/background-errors';
 import { freeDiskBytes } from '@torc/storage/background/space-budget';
@@ -17,6 +17,9 @@ import type { Partitions } from '../partitions.ts';
 
 const REVIEW_MS = 50;
 const ESTIMATE_MS = 2000;
+
+/** After the disk has refused a write, a catch-up waits this long, which is enough for a rebuild to begin. */
+const REFUSED_MS = 15_000;
 
 /** A catch-up begins and pauses when the free space beyond the next flush is this fraction of the reserve. */
 const ROOM = { begins: 1 / 2, pauses: 1 / 4 };
@@ -42,7 +45,7 @@ interface Rebuild {
   readonly delayMs: number;
 }
 
-export interface FullDiskRecoveryDeps extends PickNodeDependencies<'clock' | 'engine' | 'probe'> {
+export interface FullDiskRecoveryDeps extends PickNodeDependencies<'clock' | 'engine' | 'peers' | 'probe' | 'ring'> {
   partitions(): Partitions;
   readonly store: Pick<EngineReplicaStore, 'clear' | 'commit' | 'isClearing'>;
 }
@@ -57,6 +60,7 @@ export class FullDiskRecovery {
   #estimatedBytes = 0;
   /** The space that would be left with up-to-date replicas and no reserve, if that is known. */
   #spareBytes: number | undefined;
+  #refused = { count: 0, untilMs: 0 };
   /** The room when it last grew noticeably, or when the phase began. */
   #progress = { roomBytes: 0, atMs: 0 };
   /** The partitions that the current rebuild has cleared. */
@@ -75,10 +79,12 @@ export class FullDiskRecovery {
   condition(): number {
     if (!this.#deps.engine.isFull) return this.#deps.store.isClearing() ? NO_ROOM_FLAG : 0;
     if (this.#deps.probe.planted('full-follower-takes-appends')) return DISK_FULL_FLAG;
-    if (this.#phase === 'trying' && !this.#hasRoom(ROOM.pauses)) this.#enter('waiting', this.#deps.clock.monotonicMs());
+    const [nowMs, { refusedBatches }] = [this.#deps.clock.monotonicMs(), this.#deps.engine];
+    if (refusedBatches > this.#refused.count) this.#refused = { count: refusedBatches, untilMs: nowMs + REFUSED_MS };
+    if (this.#phase === 'trying' && !this.#mayCatchUp(ROOM.pauses, nowMs)) this.#enter('waiting', nowMs);
     if (this.#phase === 'trying') return DISK_FULL_FLAG;
-    const isTooSmall = (this.#spareBytes ?? 0) < 0;
-    return DISK_FULL_FLAG | NO_ROOM_FLAG | (isTooSmall ? TOO_SMALL_FLAG : this.isRebuilding ? WANTS_REBUILD_FLAG : 0);
+    const takesCopy = (this.#spareBytes ?? 0) >= 0 && this.#mayCatchUp(ROOM.pauses, nowMs);
+    return DISK_FULL_FLAG | NO_ROOM_FLAG | (takesCopy ? 0 : NO_COPY_FLAG) | (this.isRebuilding ? WANTS_REBUILD_FLAG : 0);
   }
 
   tick(maintenance: ReplicaMaintenance, nowMs: number): void {
@@ -100,7 +106,7 @@ export class FullDiskRecovery {
     } else if (this.#phase === 'trying') {
       if (!fits) this.#enter('waiting', nowMs);
     } else if (stalledMs >= STALL.triesMs && fits) {
-      if (this.#hasRoom(ROOM.begins)) this.#enter('trying', nowMs);
+      if (this.#mayCatchUp(ROOM.begins, nowMs)) this.#enter('trying', nowMs);
       else if (stalledMs >= STALL.rebuildsMs && this.#mayRebuild(nowMs)) this.#enter('rebuilding', nowMs);
     }
   }
@@ -133,7 +139,8 @@ export class FullDiskRecovery {
     }
   }
 
-  #hasRoom(shareOfReserve: number): boolean {
+  #mayCatchUp(shareOfReserve: number, nowMs: number): boolean {
+    if (nowMs < this.#refused.untilMs) return false;
     return this.#roomBytes() >= shareOfReserve * this.#deps.engine.parts.reserve.wantedBytes;
   }
 
@@ -144,7 +151,13 @@ export class FullDiskRecovery {
 
   #mayRebuild(nowMs: number): boolean {
     const last = this.#vainRebuild();
-    return last === undefined || nowMs >= last.atMs + last.delayMs;
+    if (last !== undefined && nowMs < last.atMs + last.delayMs) return false;
+    // Without a majority of others, no leader would release a replica, and elections would use up the last space.
+    const [{ peers, ring }, partitions] = [this.#deps, this.#deps.partitions()];
+    const isUp = (node: number): boolean => node !== ring.actor && peers.isConnected(node) && !peers.isDown(node);
+    return [...partitions.all()]
+      .map(({ partition }) => partitions.countedOf(partition))
+      .some((nodes) => nodes.includes(ring.actor) && 2 * nodes.filter(isUp).length > nodes.length);
   }
 
   /** The last rebuild, unless the estimate has fallen since. */

@@ -29,7 +29,7 @@ import {
 const HAND_OVER_MS = 1500;
 const LOOK_MS = 5;
 
-export interface ReplicaRecoveryDeps extends ReplicaRebuildingFlagUpdaterDeps, PickNodeDependencies<'recoveryStatus'> {
+export interface ReplicaRecoveryDeps extends ReplicaRebuildingFlagUpdaterDeps, PickNodeDependencies<'peers' | 'recoveryStatus'> {
   readonly node: Pick<NodeParts, 'engine' | 'identity' | 'ports' | 'recordStore' | 'stamps'>;
   readonly store: EngineReplicaStore;
   readonly placing: ReplicaPlacementApplier;
