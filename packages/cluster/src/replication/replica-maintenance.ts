@@ -50,6 +50,13 @@ export class ReplicaMaintenance {
     return this.#context.replicas.get(partition)?.copy.state === 'whole';
   }
 
+  /** The size of the full copies that local replicas have received, and will apply once they are complete. */
+  get stagedBytes(): number {
+    const roles = [...this.#context.replicas.values()].map(({ role }) => role);
+    const pieces = roles.flatMap((role) => (role.kind === 'follower' ? (role.copying?.staged ?? []) : []));
+    return pieces.reduce((sum, { length }) => sum + length, 0);
+  }
+
   get areAllWhole(): boolean {
     return [...this.#context.replicas.values()].every(({ copy }) => copy.state === 'whole');
   }

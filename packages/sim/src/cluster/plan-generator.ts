@@ -253,7 +253,7 @@ function generateTransactions(random: SimRandom, each: number): TransactionWorkl
 function generateSmallDisks(random: SimRandom, { members }: ClusterShapePlan, lastsMs: number): SmallDiskWorkloadPlan {
   const [first, share] = [random.below(members.length), random.pick([0, 0.3, 1])];
   const diskBytes = members.map((_, at) =>
-    at === first || random.chance(share) ? 700_000 + random.below(700_000) : null,
+    at === first || random.chance(share) ? 1_100_000 + random.below(500_000) : null,
   );
   return { diskBytes, isUnsharded: random.chance(0.5), lastsMs: Math.ceil(lastsMs) };
 }

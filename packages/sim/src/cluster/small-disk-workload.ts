@@ -17,10 +17,10 @@ import type { SmallDiskWorkloadPlan } from './plan.ts';
 
 const KIB = 1024;
 
-/** About the proportions of the default engine. */
+/** The default engine at 1/512, with a larger reserve, because the state of partitions does not shrink. */
 export const SMALL_DISK_ENGINE: Partial<EngineOptions> = {
   segmentBytes: 64 * KIB,
-  reserveBytes: 128 * KIB,
+  reserveBytes: 256 * KIB,
   memoryBytes: 1024 * KIB,
   memtableBytes: 128 * KIB,
   logBytes: 512 * KIB,

@@ -18,7 +18,12 @@ import type { Partitions } from '../partitions.ts';
 const REVIEW_MS = 50;
 const ESTIMATE_MS = 2000;
 
-/** After the disk has refused a write, a catch-up waits this long, which is enough for a rebuild to begin. */
+/**
+ * Even if the next flush does not fit, a catch-up may take this share of the free space, so that deletes can commit.
+ */
+const SMALL_COPY_SHARE = 1 / 8;
+
+/** After a write did not fit, a catch-up waits this long, which is enough for a rebuild to begin. */
 const REFUSED_MS = 15_000;
 
 /** A catch-up begins and pauses when the free space beyond the next flush is this fraction of the reserve. */
@@ -84,7 +89,18 @@ export class FullDiskRecovery {
     if (this.#phase === 'trying' && !this.#mayCatchUp(ROOM.pauses, nowMs)) this.#enter('waiting', nowMs);
     if (this.#phase === 'trying') return DISK_FULL_FLAG;
     const takesCopy = (this.#spareBytes ?? 0) >= 0 && this.#mayCatchUp(ROOM.pauses, nowMs);
-    return DISK_FULL_FLAG | NO_ROOM_FLAG | (takesCopy ? 0 : NO_COPY_FLAG) | (this.isRebuilding ? WANTS_REBUILD_FLAG : 0);
+    return (
+      DISK_FULL_FLAG | NO_ROOM_FLAG | (takesCopy ? 0 : NO_COPY_FLAG) | (this.isRebuilding ? WANTS_REBUILD_FLAG : 0)
+    );
+  }
+
+  /** Whether records of this size fit into the log and then into a table. If not, the catch-up pauses. */
+  admitsCopy(bytes: number): boolean {
+    const { clock, engine, probe } = this.#deps;
+    if (2 * bytes <= Math.max(this.#roomBytes(), SMALL_COPY_SHARE * freeDiskBytes(engine.parts.tables.disk)))
+      return true;
+    this.#refused.untilMs = clock.monotonicMs() + REFUSED_MS;
+    return probe.planted('full-follower-takes-appends');
   }
 
   tick(maintenance: ReplicaMaintenance, nowMs: number): void {

@@ -29,7 +29,9 @@ import {
 const HAND_OVER_MS = 1500;
 const LOOK_MS = 5;
 
-export interface ReplicaRecoveryDeps extends ReplicaRebuildingFlagUpdaterDeps, PickNodeDependencies<'peers' | 'recoveryStatus'> {
+export interface ReplicaRecoveryDeps
+  extends ReplicaRebuildingFlagUpdaterDeps,
+    PickNodeDependencies<'peers' | 'recoveryStatus'> {
   readonly node: Pick<NodeParts, 'engine' | 'identity' | 'ports' | 'recordStore' | 'stamps'>;
   readonly store: EngineReplicaStore;
   readonly placing: ReplicaPlacementApplier;
@@ -86,13 +88,7 @@ export class ReplicaRecovery {
     // Ignore a peer that has not accepted this node's startup greeting yet: it may have evidence that this node's disk
     // is an old copy.
     if (recoveryStatus.state === 'sound' && !recoveryStatus.isAcceptedBy(from)) return message.type !== 'append';
-    // Memory that cannot be flushed must not prevent the rebuild that would make room for the flush.
-    if (
-      message.type === 'append' &&
-      node.engine.isOverHardLimit &&
-      (!this.fullDisk.isRebuilding || hasRecords(message))
-    )
-      return false;
+    if (message.type === 'append' && !this.#admits(leadership, message)) return false;
     // The very first answer to a leader must say that the disk is full.
     if (node.engine.isFull) leadership.maintenance.setCondition(ring.actor, this.#condition());
     if (message.type === 'ballot') placing.place(leadership, store);
@@ -169,13 +165,18 @@ export class ReplicaRecovery {
     return store.commit() ? taken.length : 0;
   }
 
+  #admits({ maintenance }: Leadership, { catchUps, entries, pieces }: Append): boolean {
+    const { isFull, isOverHardLimit } = this.#deps.node.engine;
+    if (!isFull) return !isOverHardLimit;
+    const copiedBytes = [...catchUps, ...pieces].reduce((sum, { changes }) => sum + changes.length, 0);
+    // Memory that cannot be flushed must not prevent the rebuild that would make room for the flush.
+    if (isOverHardLimit) return this.fullDisk.isRebuilding && copiedBytes + entries.index.length === 0;
+    return copiedBytes === 0 || this.fullDisk.admitsCopy(copiedBytes + maintenance.stagedBytes);
+  }
+
   #placed(message: HintMessage): HintMessage {
     const place = (hint: Hint): Hint => hintWithRecomputedPartition(hint, this.#deps.placing.partitions);
     const keep = this.#deps.ring.keepsHints ? message.keep.map(place) : [];
     return { ...message, keep, give: message.give.map(place) };
   }
-}
-
-function hasRecords({ catchUps, entries, pieces }: Append): boolean {
-  return entries.index.length > 0 || [...catchUps, ...pieces].some(({ changes }) => changes.length > 0);
 }
