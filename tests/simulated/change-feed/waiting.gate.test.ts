@@ -248,6 +248,23 @@ for (const [layout, create] of Object.entries(LAYOUTS)) {
   });
 }
 
+test('a key that is written during the first read on a node is delayed by only one read of the tail', async () => {
+  const readMs = 200;
+  const feed = await (await LAYOUTS.unsharded()).start();
+  const { feeds } = feed.ring.node(feed.ring.leader('k') as string).node;
+  const read = feeds.read.bind(feeds);
+  test.mock.method(feeds, 'read', async (...args: Parameters<typeof read>) => {
+    const share = await read(...args);
+    await feed.ring.world.sleep(readMs);
+    return share;
+  });
+  const reader = await feed.wait('n1');
+  feed.open('n2', ['SET k v']);
+  // The reader's own read, the tail's, and the reader's second.
+  await feed.pass(3 * readMs);
+  assert.equal(feed.outcome(reader), '1 write k');
+});
+
 test('a node polls for its readers while a member has release 0.6', async () => {
   const feed = await (await LAYOUTS.unsharded()).start();
   const { ring } = feed;

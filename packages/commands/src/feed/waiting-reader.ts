@@ -122,8 +122,10 @@ class TailFollower implements TailReader {
     if ('error' in page || page.changes.length > 0 || !page.isCurrent || isLast) return page;
     this.position = positionOf(page.cursor);
     if (this.#keptPage() === undefined) {
+      // Joining may begin a read, which is late enough.
+      const earlierReads = this.#call.node.feeds.tailOf(this.#call.db)?.begunReads ?? 0;
       const tail = this.#join();
-      await this.#awaitRead(tail.begunReads);
+      await this.#awaitRead(earlierReads);
       // The reader's position lies between `before` and the tail's, because the three reads did not overlap.
       const since = before && this.#keptPage(before);
       if (since?.isCurrent === true && since.changes.length === 0) this.position = tail.position ?? this.position;
