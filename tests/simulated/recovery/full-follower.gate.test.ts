@@ -25,7 +25,7 @@ async function overfill(ring: SimRing): Promise<Map<string, string>> {
 
 async function startWithFullFollower(options: SimRingOptions = {}): Promise<[SimRing, Map<string, string>]> {
   const ring = await SimRing.start({ engine: SMALL_DISK_ENGINE, partitionBits: 3, partitionsPerMember: 1, ...options });
-  ring.sim('n3').resizeDisk(1024 * KIB);
+  ring.sim('n3').resizeDisk(1200 * KIB);
   const values = await overfill(ring);
   assert.ok(isFull(ring));
   return [ring, values];

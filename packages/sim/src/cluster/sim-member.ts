@@ -398,8 +398,10 @@ export class SimMember {
     const label = String(this.#incarnation);
     const offsetMs = this.#clock.wallMs() - WALL_START_MS - this.#options.scheduler.nowMs();
     const clock = this.#freshClock(offsetMs);
-    this.#disk =
-      how === 'process' ? this.#disk.restartProcess({ label, clock }) : this.#disk.restart(how, { label, clock });
+    const crashed = this.#disk;
+    this.#disk = how === 'process' ? crashed.restartProcess({ label, clock }) : crashed.restart(how, { label, clock });
+    // Deleted files cannot return once their space has been reused.
+    if (this.#disk.usedBytes() > this.#diskBytes) this.#disk = crashed.restart('kept', { label, clock });
     this.#clock = clock;
     this.#isKeptStopped = false;
   }

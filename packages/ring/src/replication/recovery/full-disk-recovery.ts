@@ -59,6 +59,7 @@ export class FullDiskRecovery {
   /** Resolves to the space that this node's replicas would take if they were up to date, if that is known. */
   estimateBytes = (): Promise<number | undefined> => Promise.resolve(undefined);
   readonly #deps: FullDiskRecoveryDeps;
+  readonly #isDisabled: boolean;
   #phase: Phase = 'idle';
   #reviewMs = 0;
   #estimateMs = 0;
@@ -74,6 +75,7 @@ export class FullDiskRecovery {
 
   constructor(deps: FullDiskRecoveryDeps) {
     this.#deps = deps;
+    this.#isDisabled = deps.probe.planted('full-follower-takes-appends');
   }
 
   get isRebuilding(): boolean {
@@ -83,7 +85,7 @@ export class FullDiskRecovery {
   /** Returns the flags that this node reports to its leaders. It pauses a catch-up that has used up its room. */
   condition(): number {
     if (!this.#deps.engine.isFull) return this.#deps.store.isClearing() ? NO_ROOM_FLAG : 0;
-    if (this.#deps.probe.planted('full-follower-takes-appends')) return DISK_FULL_FLAG;
+    if (this.#isDisabled) return DISK_FULL_FLAG;
     const [nowMs, { refusedBatches }] = [this.#deps.clock.monotonicMs(), this.#deps.engine];
     if (refusedBatches > this.#refused.count) this.#refused = { count: refusedBatches, untilMs: nowMs + REFUSED_MS };
     if (this.#phase === 'trying' && !this.#mayCatchUp(ROOM.pauses, nowMs)) this.#enter('waiting', nowMs);
@@ -96,16 +98,16 @@ export class FullDiskRecovery {
 
   /** Whether records of this size fit into the log and then into a table. If not, the catch-up pauses. */
   admitsCopy(bytes: number): boolean {
-    const { clock, engine, probe } = this.#deps;
+    const { clock, engine } = this.#deps;
     if (2 * bytes <= Math.max(this.#roomBytes(), SMALL_COPY_SHARE * freeDiskBytes(engine.parts.tables.disk)))
       return true;
     this.#refused.untilMs = clock.monotonicMs() + REFUSED_MS;
-    return probe.planted('full-follower-takes-appends');
+    return this.#isDisabled;
   }
 
   tick(maintenance: ReplicaMaintenance, nowMs: number): void {
     const { clock, engine } = this.#deps;
-    if (nowMs < this.#reviewMs) return;
+    if (nowMs < this.#reviewMs || this.#isDisabled) return;
     this.#reviewMs = nowMs + REVIEW_MS;
     if (!engine.isFull) return this.#onRoom(maintenance, nowMs);
     if (this.#phase === 'idle') this.#enter('waiting', nowMs);
