@@ -11,7 +11,6 @@
  */
 import { DiskError } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
-import { freeDiskBytes } from './background/space-budget.ts';
 import type { EngineOptions } from './options.ts';
 
 const RESERVE_NAME = 'reserve';

@@ -57,6 +57,8 @@ export class HttpSessionAuthenticator {
       return isOn && isNopass && !this.#access.isProtectedFrom(this.#session, DEFAULT_USER);
     }
     const { name, password } = credentialsOf(authorization, users);
+    // A user who was created meanwhile can take over an encoded name.
+    if (name !== (this.#accepted?.user?.name ?? name)) return false;
     return users.authenticate(name, password) !== undefined && !this.#access.isProtectedFrom(this.#session, name);
   }
 

@@ -238,7 +238,7 @@ export class CatchUpSender implements CatchUpDriver {
       const keys = store.keysOf(flaws.catchUpWithoutBacklog ? [] : backlog.after(inventory.commit));
       const changes = store.valuesOf(state.partition, flaws.catchUpWithoutTail ? [keys] : [keys, inventory.tail]);
       if (changes === undefined) return;
-      if (changes.length <= options.messageBytes)
+      if (changes.length <= this.#suspension.maxCatchUpBytes(stream))
         return this.#sendCatchUp(stream, state, inventory.commit, changes, isOld);
       probe.reached('leader: a join is too large');
     }

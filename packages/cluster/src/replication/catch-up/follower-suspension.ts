@@ -17,6 +17,7 @@ import { NO_COPY_FLAG, NO_ROOM_FLAG, WANTS_REBUILD_FLAG } from '../messages.ts';
 import type { ReplicationProtocolContext } from '../protocol-context.ts';
 
 const NOTHING = new Uint8Array(0);
+const SMALL_CATCH_UP_BYTES = 1024 * 1024;
 
 export class FollowerSuspension {
   readonly #context: ReplicationProtocolContext;
@@ -36,6 +37,12 @@ export class FollowerSuspension {
     if (!this.#context.hasCondition(stream.to, NO_ROOM_FLAG) || !state.hasMajority) return false;
     const withRoom = this.#context.replicasWithRoom(state).filter((node) => node !== stream.to);
     return !isCurrent || withRoom.length >= state.replica.majority;
+  }
+
+  /** The size up to which the follower may be sent its missed changes in one message. */
+  maxCatchUpBytes({ to }: OutgoingStream): number {
+    const { messageBytes } = this.#context.options;
+    return this.#context.hasCondition(to, NO_COPY_FLAG) ? Math.min(messageBytes, SMALL_CATCH_UP_BYTES) : messageBytes;
   }
 
   /** The follower must have answered a probe, so that it no longer follows the stream's log position. */

@@ -21,7 +21,7 @@ const ESTIMATE_MS = 2000;
 /**
  * Even if the next flush does not fit, a catch-up may take this share of the free space, so that deletes can commit.
  */
-const SMALL_COPY_SHARE = 1 / 8;
+const SMALL_COPY_SHARE = 1 / 2;
 
 /** After a write did not fit, a catch-up waits this long, which is enough for a rebuild to begin. */
 const REFUSED_MS = 15_000;

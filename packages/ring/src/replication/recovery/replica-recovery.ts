@@ -171,7 +171,8 @@ export class ReplicaRecovery {
     const copiedBytes = [...catchUps, ...pieces].reduce((sum, { changes }) => sum + changes.length, 0);
     // Memory that cannot be flushed must not prevent the rebuild that would make room for the flush.
     if (isOverHardLimit) return this.fullDisk.isRebuilding && copiedBytes + entries.index.length === 0;
-    return copiedBytes === 0 || this.fullDisk.admitsCopy(copiedBytes + maintenance.stagedBytes);
+    // A catch-up also writes the pieces that were staged before it.
+    return copiedBytes + catchUps.length === 0 || this.fullDisk.admitsCopy(copiedBytes + maintenance.stagedBytes);
   }
 
   #placed(message: HintMessage): HintMessage {
