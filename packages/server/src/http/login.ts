@@ -18,7 +18,7 @@ export class HttpSessionAuthenticator {
    * The last accepted header, so that its password is not hashed again. It is valid while the session has this `User`
    * object, which any change of the user's rules replaces.
    */
-  #accepted: { readonly header: Buffer; readonly user: User | undefined } | undefined;
+  #accepted: { readonly header: Buffer; readonly name: string; readonly user: User | undefined } | undefined;
 
   constructor(access: ClientAuthenticator, session: Session) {
     this.#access = access;
@@ -45,7 +45,7 @@ export class HttpSessionAuthenticator {
       this.#checkProtectedMode(name);
       return access.failedLoginDelay(session, name, password) ?? Promise.resolve();
     }
-    this.#accepted = { header, user: session.account?.user };
+    this.#accepted = { header, name, user: session.account?.user };
     return undefined;
   }
 
@@ -58,7 +58,7 @@ export class HttpSessionAuthenticator {
     }
     const { name, password } = credentialsOf(authorization, users);
     // A user who was created meanwhile can take over an encoded name.
-    if (name !== (this.#accepted?.user?.name ?? name)) return false;
+    if (name !== (this.#accepted?.name ?? name)) return false;
     return users.authenticate(name, password) !== undefined && !this.#access.isProtectedFrom(this.#session, name);
   }
 
