@@ -23,7 +23,13 @@ const PIECE_BYTES = 256 * 1024;
 const RESERVE_PER_DATA_BYTE = 8;
 
 /** The last part is `share` of the reserve, in whole steps and up to `maxBytes`. `keptShare` of it is never lent. */
-const LAST_PART = { share: 1 / 2, stepBytes: 16 * 1024, maxBytes: 4 * 1024 * 1024, keptShare: 1 / 8 };
+const LAST_PART = {
+  share: 1 / 2,
+  growingShare: 1 / 16,
+  stepBytes: 16 * 1024,
+  maxBytes: 4 * 1024 * 1024,
+  keptShare: 1 / 8,
+};
 
 type ReserveSizes = Pick<EngineOptions, 'reserveBytes' | 'reserveStepBytes'>;
 
@@ -81,7 +87,7 @@ export class DiskReserve {
     const { wantedBytes } = this;
     if (wantedBytes === 0) return true;
     try {
-      this.#lastPartBytes = lastPartBytesOf(wantedBytes);
+      this.#lastPartBytes = this.#lastPartBytesOf(wantedBytes);
       const fileBytes = wantedBytes + this.#lastPartBytes;
       this.#isReleased = false;
       if (this.#trimTo(fileBytes) < fileBytes) await this.#write(this.#open(), fileBytes);
@@ -106,8 +112,8 @@ export class DiskReserve {
     const { wantedBytes } = this;
     if (wantedBytes <= this.#heldBytes) return true;
     try {
-      this.#extendTo(wantedBytes + lastPartBytesOf(wantedBytes));
-      this.#lastPartBytes = lastPartBytesOf(wantedBytes);
+      this.#extendTo(wantedBytes + this.#lastPartBytesOf(wantedBytes));
+      this.#lastPartBytes = this.#lastPartBytesOf(wantedBytes);
       this.#hold(wantedBytes);
       return true;
     } catch (error) {
@@ -159,6 +165,13 @@ export class DiskReserve {
     } catch (error) {
       if (!(error instanceof DiskError)) throw error;
     }
+  }
+
+  /** A reserve that grows keeps a small directory small, and so does its last part. */
+  #lastPartBytesOf(reserveBytes: number): number {
+    const { share, growingShare, stepBytes, maxBytes } = LAST_PART;
+    const bytes = (this.#stepBytes < this.#maxBytes ? growingShare : share) * reserveBytes;
+    return Math.floor(Math.min(bytes, maxBytes) / stepBytes) * stepBytes;
   }
 
   get #keptBytes(): number {
@@ -225,9 +238,4 @@ export class DiskReserve {
       file.close();
     }
   }
-}
-
-function lastPartBytesOf(reserveBytes: number): number {
-  const { share, stepBytes, maxBytes } = LAST_PART;
-  return Math.floor(Math.min(share * reserveBytes, maxBytes) / stepBytes) * stepBytes;
 }
