@@ -1,6 +1,9 @@
 /** Every listing works while the disk has no room for the key index (`docs/internals/key-index.md`). */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { asciiBytes } from '@torc/base/bytes';
+import { ringPositionOf } from '@torc/base/position';
+import { SimRing } from '@torc/testkit/sim-ring';
 import { flushMemtables, inScript, LAYOUTS, namesOf, openStore, rangeKeys, scanPages, sendNames } from './stores.ts';
 
 for (const layout of LAYOUTS) {
@@ -39,4 +42,31 @@ test('a listing works while the disk refuses writes, also of the tombstones of e
   await scheduler.runFor(3000);
   assert.deepEqual(await rangeKeys(ask, 'k'), namesOf('k', 500));
   assert.deepEqual((await scanPages(ask, 'SCAN # COUNT 200')).flat().sort(), namesOf('k', 500));
+});
+
+test('KEYS fails after one timeout if a partition has no room for a hint that must precede it', async () => {
+  const ring = await SimRing.start({ partitionBits: 4, replicaCount: 1, unsharded: [] });
+  const { scheduler } = ring.world;
+  const names = namesOf('k', 200);
+  const last = names.find((name) => ringPositionOf(asciiBytes(name), 0, name.length) >>> 28 === 15) as string;
+  const id = ['n1', 'n2', 'n3'].find((one) => !ring.replicas(last).includes(one)) as string;
+  const ask = ring.pipeline(id);
+  await sendNames(ask, 'MSET', names, ' v');
+  const write = `SET ${last} ${'x'.repeat(50_000)}`;
+  const { disk } = ring.sim(ring.leader(last) as string);
+  disk.capacityBytes = disk.usedBytes();
+  await ring.pipeline(ring.leader(last) as string)(...Array(20).fill(write));
+  const cut = ring.cutOff(id);
+  await scheduler.runFor(3000);
+  assert.equal((await ring.pipeline(id)('TORC.LEVEL WRITE sloppy', write))[1], 'OK');
+  cut.heal();
+  await scheduler.runFor(3000);
+
+  const startMs = scheduler.nowMs();
+  assert.match(String(await ask('TORC.LEVEL READ strict', 'KEYS *')), /-UNAVAILABLE/);
+  assert.ok(scheduler.nowMs() - startMs < 4000, `${scheduler.nowMs() - startMs} ms`);
+
+  disk.capacityBytes = Infinity;
+  await scheduler.runFor(10_000);
+  assert.deepEqual(((await ask('KEYS *'))[0] as string[]).sort(), names);
 });

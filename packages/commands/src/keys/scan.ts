@@ -143,7 +143,7 @@ async function scanRing(
       return renderRejectedRequest(scanned);
     }
     const keys = scanned.keys.filter((key) => isListed(key) && !isHiddenByOwnWrite(call, key, type));
-    const mustEnd = scanned.hasFailed || interruptionOfWalk(call, ring, endMs) !== undefined;
+    const mustEnd = scanned.failure !== undefined || interruptionOfWalk(call, ring, endMs) !== undefined;
     const page = builder.add({ cursor: scanned.cursor, keys }, mustEnd ? Infinity : scanned.keys.length);
     if (page === undefined) continue;
     const created = page.cursor === 0 ? keysCreatedByOwnWrites(call, type).filter(isListed) : [];

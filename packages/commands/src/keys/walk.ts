@@ -195,6 +195,8 @@ export async function scanRingKeys(
       (await ring.scan({ bucket: db, cursor, to, count: PAGE_KEYS, level, writeLevel, isWanted }));
     if (page.outcome === 'rejected') return page;
     if (await take(page.keys)) return undefined;
+    // Further pages would each wait for the same partition until their deadline, and advance only a little.
+    if (page.failure?.code === 'unavailable') return page.failure;
     cursor = page.cursor;
   } while (cursor !== 0);
   return undefined;

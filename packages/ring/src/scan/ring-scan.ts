@@ -53,8 +53,8 @@ export interface ScannedKeys {
   readonly cursor: number;
   /** The page's keys, ordered by ring position. The list may be empty even if the scan is not complete. */
   readonly keys: readonly Uint8Array[];
-  /** Whether the page ends early, at a partition that could not be read. */
-  readonly hasFailed: boolean;
+  /** The reason why the page ends early. It is `timed-out` if all sources answered, but too slowly for a full page. */
+  readonly failure?: RejectedOutcome;
 }
 
 interface Page {
@@ -66,6 +66,8 @@ interface Page {
   readonly next: number;
   /** A failure that a retry would not fix. */
   readonly failure?: RejectedOutcome | undefined;
+  /** Whether a source returned no page. */
+  readonly lacksSource?: boolean;
 }
 
 export class RingScan {
@@ -98,14 +100,16 @@ export class RingScan {
       if ('outcome' in page) {
         if (cursor === operation.cursor) return page;
         // Return the keys found so far. The caller will get the failure when it requests the next page.
-        return { outcome: 'scanned', cursor, keys, hasFailed: true };
+        return { outcome: 'scanned', cursor, keys, failure: page };
       }
       keys.push(...page.keys);
       cursor = page.next;
       const bytes = keys.reduce((sum, key) => sum + key.length, 0);
       if (cursor === END_CURSOR || keys.length >= count || bytes >= KEY_SCAN_PAGE_BYTES / 2) break;
+      if (page.lacksSource === true && this.#deps.clock.monotonicMs() >= operation.deadlineMs)
+        return { outcome: 'scanned', cursor, keys, failure: noLeaderRejection(operation.level) };
     }
-    return { outcome: 'scanned', cursor: cursor % END_CURSOR, keys, hasFailed: false };
+    return { outcome: 'scanned', cursor: cursor % END_CURSOR, keys };
   }
 
   /** Queries the next partitions for keys, and retries until the scan has advanced past its cursor or has failed. */
@@ -121,8 +125,7 @@ export class RingScan {
       if (page.failure !== undefined) return page.failure;
       if (attempt > 0) await sleep(clock, RETRY_MS);
     }
-    const why = 'a partition could not be scanned: no leader answered before the deadline';
-    return rejectedOutcome('unavailable', withSloppyAdvice(why, operation.level));
+    return noLeaderRejection(operation.level);
   }
 
   async #round(operation: ScanPageRequest, partitions: number, attempt: number): Promise<Page> {
@@ -143,6 +146,7 @@ export class RingScan {
       keys: keys.map(({ bytes }) => bytes),
       next,
       failure: pages[0]?.failure,
+      lacksSource: pages.some((page) => page.lacksSource),
     };
   }
 
@@ -158,6 +162,12 @@ export class RingScan {
       keys: [],
       next: first + ask.place,
       failure: isDamaged ? rejectedOutcome('damaged', answer.text) : undefined,
+      lacksSource: true,
     };
   }
+}
+
+function noLeaderRejection(level: Level): RejectedOutcome {
+  const why = 'a partition could not be scanned: no leader answered before the deadline';
+  return rejectedOutcome('unavailable', withSloppyAdvice(why, level));
 }
