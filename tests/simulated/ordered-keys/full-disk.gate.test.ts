@@ -55,7 +55,7 @@ test('KEYS fails after one timeout if a partition has no room for a hint that mu
   const write = `SET ${last} ${'x'.repeat(50_000)}`;
   const { disk } = ring.sim(ring.leader(last) as string);
   disk.capacityBytes = disk.usedBytes();
-  await ring.pipeline(ring.leader(last) as string)(...Array(20).fill(write));
+  await ring.pipeline(ring.leader(last) as string)(...Array.from({ length: 20 }, () => write));
   const cut = ring.cutOff(id);
   await scheduler.runFor(3000);
   assert.equal((await ring.pipeline(id)('TORC.LEVEL WRITE sloppy', write))[1], 'OK');
