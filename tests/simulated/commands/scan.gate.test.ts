@@ -158,6 +158,8 @@ test('a scan that hits corruption in a large hash tag on its only replica fails 
   await cluster.world.pass(3000);
   const first = await pageAt(0);
   assert.ok(first.outcome === 'scanned' && first.cursor !== 0 && first.keys.length < 1200);
+  // The keys that the first page has read ahead expire, so the next one reads the disk.
+  await cluster.world.pass(15_000);
   for (const { path, sizeBytes } of disk.inspect()) if (/^table-\d+$/.test(path)) disk.flipBit(path, sizeBytes >> 2, 0);
   for (let call = 0; call < 3; call += 1) {
     const page = await pageAt(first.cursor);
