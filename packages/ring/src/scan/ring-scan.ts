@@ -33,6 +33,7 @@ import { TagReadAhead } from './tag-read-ahead.ts';
  */
 const ROUND_PARTITIONS = [1, 16, 256, 1024, 1024, 1024, 1024];
 const MIN_KEYS = 32;
+const TIMED_OUT = rejectedOutcome('timed-out', 'the deadline has passed');
 
 export interface ScanPageRequest extends Omit<PositionsToRead, 'from'> {
   /** The cursor returned with the previous page, or 0 to start a scan. */
@@ -53,7 +54,7 @@ export interface ScannedKeys {
   readonly cursor: number;
   /** The page's keys, ordered by ring position. The list may be empty even if the scan is not complete. */
   readonly keys: readonly Uint8Array[];
-  /** The reason why the page ends early. It is `timed-out` if all sources answered, but too slowly for a full page. */
+  /** The reason why the page ends early. It is `timed-out` if its last round had less than half of the time. */
   readonly failure?: RejectedOutcome;
 }
 
@@ -95,18 +96,21 @@ export class RingScan {
     if (impossible !== undefined) return impossible;
     const count = Math.min(Math.max(Math.floor(operation.count), 1), PEER_LIMITS.pageEntries);
     const keys: Uint8Array[] = [];
+    const { clock } = this.#deps;
+    const halfwayMs = (clock.monotonicMs() + operation.deadlineMs) / 2;
     for (const partitions of ROUND_PARTITIONS) {
+      const isLate = clock.monotonicMs() > halfwayMs;
       const page = await this.#advance({ ...operation, cursor, count: count - keys.length }, partitions);
       if ('outcome' in page) {
         if (cursor === operation.cursor) return page;
         // Return the keys found so far. The caller will get the failure when it requests the next page.
-        return { outcome: 'scanned', cursor, keys, failure: page };
+        return { outcome: 'scanned', cursor, keys, failure: isLate ? TIMED_OUT : page };
       }
       keys.push(...page.keys);
       cursor = page.next;
       const bytes = keys.reduce((sum, key) => sum + key.length, 0);
       if (cursor === END_CURSOR || keys.length >= count || bytes >= KEY_SCAN_PAGE_BYTES / 2) break;
-      if (page.lacksSource === true && this.#deps.clock.monotonicMs() >= operation.deadlineMs)
+      if (page.lacksSource === true && !isLate && clock.monotonicMs() >= operation.deadlineMs)
         return { outcome: 'scanned', cursor, keys, failure: noLeaderRejection(operation.level) };
     }
     return { outcome: 'scanned', cursor: cursor % END_CURSOR, keys };
@@ -115,7 +119,7 @@ export class RingScan {
   /** Queries the next partitions for keys, and retries until the scan has advanced past its cursor or has failed. */
   async #advance(operation: ScanPageRequest, partitions: number): Promise<Page | RejectedOutcome> {
     const { clock, peers } = this.#deps;
-    if (clock.monotonicMs() >= operation.deadlineMs) return rejectedOutcome('timed-out', 'the deadline has passed');
+    if (clock.monotonicMs() >= operation.deadlineMs) return TIMED_OUT;
     for (let attempt = 0; clock.monotonicMs() < operation.deadlineMs; attempt += 1) {
       if (peers.isClosed) return rejectedOutcome('stopped', 'the node is stopping');
       // After two failed attempts, query only the partition at the cursor, so that a later partition without a leader
