@@ -148,8 +148,9 @@ export class FeedTrimmer {
       keepMs === 0 || timeMs < Math.max(passedMs - keepMs, cutMs) || timeMs > nowMs + keepMs;
     const isDue = head.trimmed < head.last ? isOldAt(nowMs, head.oldestMs) : head.keepSeconds === 0;
     if (!isDue || !this.#mayWrite(log)) return false;
-    const passedMs = keepMs === 0 ? 0 : await (this.#confirmedMs ??= backgroundWriter.scope.confirmTime(nowMs));
+    // The head may list an entry of the open batch, which the disk can refuse during any of the following waits.
     const { refusedBatches } = engine;
+    const passedMs = keepMs === 0 ? 0 : await (this.#confirmedMs ??= backgroundWriter.scope.confirmTime(nowMs));
     const step = await this.#list(log, head, (timeMs) => isOldAt(passedMs, timeMs));
     const isSameLog = engine.refusedBatches === refusedBatches && this.#mayWrite(log);
     const current = isSameLog ? this.#logs.head(log) : undefined;
