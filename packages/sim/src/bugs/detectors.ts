@@ -49,7 +49,7 @@ import { runMerkleCatchUpWorkload } from '../workloads/merkle-catch-up.ts';
 import {
   runWriteBeforeSwitchScenario,
   runRestartOnOutdatedDiskScenario,
-  runOnlineShardingWorkload,
+  runLaggingFollowerScenario,
 } from '../workloads/online-sharding.ts';
 import { runRollingUpgradeWorkload } from '../workloads/rolling-upgrade.ts';
 import {
@@ -250,13 +250,6 @@ const changingLayout: BugDetector = {
   run: async (seed, planted) => (await runEmptyDbShardingWorkload({ seed, planted, hasFaults: true })).violations,
 };
 
-const switchingRing: BugDetector = {
-  name: 'layouts switch under cuts: every replica has every write',
-  cost: 10,
-  run: async (seed, planted) =>
-    (await runOnlineShardingWorkload({ seed, planted, members: 3, changes: 6, faults: ['cut'] })).violations,
-};
-
 const hinderedMoves: BugDetector = {
   name: 'moves under cuts: one step at a time',
   cost: 10,
@@ -409,7 +402,11 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   },
   'doubling-leaves-hints': doublingRing,
   'leader-ignores-database-layout': changingLayout,
-  'switch-trusts-majority': switchingRing,
+  'switch-trusts-majority': {
+    name: 'a follower lags at a switch: it gets every write',
+    cost: 10,
+    run: runLaggingFollowerScenario,
+  },
   'switch-without-freeze': {
     name: 'writes just before a switch: on every replica',
     cost: 10,

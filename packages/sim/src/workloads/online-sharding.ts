@@ -65,6 +65,14 @@ export function runWriteBeforeSwitchScenario(
   return new OnlineShardingWorkload({ seed, planted, members: 3, changes: 1, faults: [] }).runLateWrites();
 }
 
+/** Two members are cut off from each other as an attempt begins. Each must get the writes that the other has led. */
+export function runLaggingFollowerScenario(
+  seed: number,
+  planted: readonly PlantedBug[] = [],
+): Promise<readonly string[]> {
+  return new OnlineShardingWorkload({ seed, planted, members: 3, changes: 1, faults: [] }).runLagging();
+}
+
 class OnlineShardingWorkload {
   readonly #options: OnlineShardingOptions;
   readonly #ring: ReturnType<typeof createSmallRingFixture>;
@@ -149,6 +157,32 @@ class OnlineShardingWorkload {
     };
     await this.#change();
     await world.settle(Promise.all(writes));
+    await this.#check();
+    return this.#ring.violations;
+  }
+
+  async runLagging(): Promise<readonly string[]> {
+    const world = this.#world;
+    await world.start();
+    await world.pass(2500);
+    const [driver, second, third] = world.members as [SimMember, SimMember, SimMember];
+    const { changes, ring } = driver.running;
+    const propose = changes.propose.bind(changes);
+    let cut: { heal(): void } | undefined;
+    changes.propose = async (change, deadlineMs) => {
+      const ends = pendingShardingLayoutSwitchOf(ring.topology) !== undefined;
+      if (!ends && pendingShardingLayoutSwitchOf(change(ring.topology) ?? ring.topology) !== undefined) {
+        cut = world.network.cut([second.host], [third.host]);
+        await Promise.all(Array.from({ length: 16 }, () => this.#setNew(driver, DB)));
+      }
+      const isAgreed = await propose(change, deadlineMs);
+      if (!ends) return isAgreed;
+      changes.propose = propose;
+      world.network.reset([third.host]);
+      cut?.heal();
+      return isAgreed;
+    };
+    await this.#change();
     await this.#check();
     return this.#ring.violations;
   }
