@@ -47,15 +47,10 @@ describe('selecting steps', () => {
     assert.deepEqual(names(selectByName(all, ['gate:process/backup'])), ['gate:process/backup/ring']);
   });
 
-  it('accepts the step names that the manual of 0.4 shows', () => {
-    assert.deepEqual(names(selectByName(real, ['deep:kubernetes'])), ['nightly:kubernetes']);
-    assert.ok(names(selectByName(real, ['long:cli/backup'])).includes('gate:process/backup/ring'));
-    assert.ok(names(selectByName(real, ['long:sim'])).includes('gate:simulated'));
+  it('a feature after the name of a simulated step selects its files', () => {
     const [part, ...others] = selectByName(real, ['gate:simulated/cache', 'gate:simulated/hints']);
     const folders = new Set(part?.files?.map((file) => file.split('/')[2]));
     assert.deepEqual([part?.name, [...folders], others], ['gate:simulated', ['cache', 'hints'], []]);
-    assert.ok(names(selectByName(real, ['tests:pure'])).includes('quick:base'));
-    assert.ok(selectByName(real, ['deep:cli']).every(({ tier }) => tier === 'nightly'));
   });
 
   it('a feature or a file limits steps to the matching files', () => {
@@ -182,7 +177,7 @@ describe('scheduling steps', () => {
     t.after(() => rmSync(path));
     const run = t.mock.fn<Step['run']>(() => Promise.resolve({ ok: false, output: '', failedFiles: ['x.test.ts'] }));
     const all = [step('build'), step('lint'), { ...step('tests', ['build']), files: ['x.test.ts', 'y.test.ts'], run }];
-    saveFailures(path, ['--long'], all, await schedule(all, options));
+    saveFailures(path, ['--gate'], all, await schedule(all, options));
 
     const again = withPrerequisites(all, stepsToRepeat(all, loadFailures(path)));
     await schedule(again, options);

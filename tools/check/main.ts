@@ -35,17 +35,13 @@ npm test -- FILE...            run these test files, of any tier
   --verbose                    also print the output of steps that passed, and the times of their files or tests
   --record-times               store each step's duration and CPU time in tools/check/times.json
   --list                       list the steps of all tiers
-
---long is the same as --gate, and --deep the same as --nightly.
 `;
 
 const OPTIONS = {
   static: { type: 'boolean' },
   gate: { type: 'boolean' },
-  long: { type: 'boolean' },
   extended: { type: 'boolean' },
   nightly: { type: 'boolean' },
-  deep: { type: 'boolean' },
   feature: { type: 'string' },
   only: { type: 'string' },
   shard: { type: 'string' },
@@ -102,8 +98,8 @@ async function main(): Promise<number> {
 }
 
 function tiersOf({ values }: CommandLine): readonly Tier[] {
-  if (values.nightly || values.deep) return TIERS;
-  const gate: readonly Tier[] = values.gate || values.long || values.static ? ['quick', 'gate'] : [];
+  if (values.nightly) return TIERS;
+  const gate: readonly Tier[] = values.gate || values.static ? ['quick', 'gate'] : [];
   if (values.extended) return [...gate, 'extended'];
   return gate.length > 0 ? gate : ['quick'];
 }

@@ -1,25 +1,8 @@
 /** Selects steps by name, feature, file or shard. Only `withPrerequisites` adds the steps that these need. */
-import type { Step, Tier } from './step.ts';
+import type { Step } from './step.ts';
 import { expectedSeconds, type TimesByStep } from './times.ts';
 
 export class UsageError extends Error {}
-
-/** The prefixes that steps had in release 0.4, with the tiers that have those steps today. */
-const FORMER_PREFIXES: Readonly<Record<string, readonly Tier[]>> = {
-  tests: ['quick'],
-  long: ['gate', 'extended'],
-  deep: ['nightly'],
-};
-
-/** The folders of `tests` that have taken over a package's tests of the whole product. */
-const FORMER_OWNERS: Readonly<Record<string, string>> = {
-  cli: 'process',
-  server: 'process',
-  torc: 'process',
-  sim: 'simulated',
-  commands: 'simulated',
-  'simulated-server': 'simulated',
-};
 
 /**
  * Returns the named steps in the order of `all`. `gate:simulated/cache` names one feature of the step `gate:simulated`.
@@ -27,7 +10,7 @@ const FORMER_OWNERS: Readonly<Record<string, string>> = {
  */
 export function selectByName(all: readonly Step[], names: readonly string[]): readonly Step[] {
   const select = (wanted: readonly string[]): readonly Step[] => {
-    const matches = (step: Step): boolean => wanted.some((name) => hasPrefix(step.name, name) || hadName(step, name));
+    const matches = (step: Step): boolean => wanted.some((name) => hasPrefix(step.name, name));
     return all.flatMap((step) => {
       if (matches(step)) return [step];
       if (!step.name.endsWith(':simulated')) return [];
@@ -41,21 +24,6 @@ export function selectByName(all: readonly Step[], names: readonly string[]): re
 
 function hasPrefix(stepName: string, prefix: string): boolean {
   return stepName.startsWith(prefix) && /^($|[:/])/.test(stepName.slice(prefix.length));
-}
-
-/**
- * In release 0.4, a test's step was named after its package and folder, as in `long:cli/backup`. Such a name works
- * as long as the package or `tests` has a folder of that name.
- */
-function hadName(step: Step, name: string): boolean {
-  if (name === 'types') return step.name === 'lint';
-  const [prefix = '', path] = name.split(':');
-  if (!Object.hasOwn(FORMER_PREFIXES, prefix) || FORMER_PREFIXES[prefix]?.includes(step.tier) !== true) return false;
-  if (path === undefined) return true;
-  const [owner = '', ...rest] = path.split('/');
-  if (owner === 'pure' || owner === 'inner') return (owner === 'pure') === (step.kind === 'background');
-  const places = [owner, ...(Object.hasOwn(FORMER_OWNERS, owner) ? [FORMER_OWNERS[owner]] : [])];
-  return places.some((place) => hasPrefix(step.name, `${step.tier}:${[place, ...rest].join('/')}`));
 }
 
 /** A test's feature is its folder in `tests/simulated` or `tests/process`. That of a unit test is its package. */
