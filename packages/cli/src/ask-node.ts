@@ -33,7 +33,7 @@ export async function fetchNodeStatus({ host, port, credentials }: NodeEndpoint)
       : { ...status, clock: estimateClockOffset({ askedMs, answeredMs, remoteMs }) };
   }
   if (reply instanceof ErrorReply && reply.text.startsWith('ERR unknown command')) {
-    throw new AskError(`${address} does not support TORC.STATUS: it is not a Torc node, or runs an older release`);
+    throw new AskError(`${address} is not a Torc node: it does not support TORC.STATUS`);
   }
   if (reply instanceof ErrorReply && reply.text.startsWith('LOADING')) {
     throw new AskError(`${address} is not ready yet: ${reply.text.slice('LOADING '.length)}`);

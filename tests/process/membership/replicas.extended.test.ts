@@ -45,7 +45,6 @@ test('a ring of 0.3 goes to 2 replicas, 1 and 3 after its upgrade, and 2 and 1 b
   });
   const [first, second, third] = [ring.node(1), ring.node(2), ring.node(3)];
   await waitUntilReplicasCaughtUp(ring.nodes);
-  assert.match((await ring.run('torc replicas 2 --yes', 2)).err, /upgrade every member/);
   await ring.upgradeAfterFullStop();
   await using scenario = new ReplicasScenario(ring);
   await ring.run('torc replicas d1=1,d2=1,d3=0 --yes');

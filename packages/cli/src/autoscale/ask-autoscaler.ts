@@ -34,6 +34,5 @@ export function askClusterLoadMetrics(endpoint: NodeEndpoint): Promise<ClusterLo
 async function askMember<T>(endpoint: NodeEndpoint, ...words: readonly string[]): Promise<T> {
   const answer = replyText(await sendCommandToNode(endpoint, ['TORC.AUTOSCALE', ...words], WAIT_MS));
   if (!answer.startsWith('-')) return JSON.parse(answer) as T;
-  const next = answer.startsWith('-ERR unknown command') ? 'connect to a member that runs this release of Torc' : '';
-  throw new AskError(`${formatHostPort(endpoint.host, endpoint.port)} refused: ${answer.slice(1)}`, next);
+  throw new AskError(`${formatHostPort(endpoint.host, endpoint.port)} refused: ${answer.slice(1)}`);
 }

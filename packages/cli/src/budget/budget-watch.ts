@@ -47,8 +47,7 @@ export class BudgetWatch {
     await watch.#refresh();
     const { latest } = watch.#reports;
     watch.#reports = { first: latest, latest, ended: [] };
-    if (latest.length === 0)
-      options.note('note: evictions will go unnoticed, because the target is older than 0.4, or forbids TORC.BUDGETS');
+    if (latest.length === 0) options.note('note: evictions will go unnoticed, because the target forbids TORC.BUDGETS');
     return watch;
   }
 

@@ -158,10 +158,7 @@ async function request(
 async function deleteFiles(endpoint: NodeEndpoint, option: string): Promise<void> {
   const reply = await sendCommandToNode(endpoint, ['TORC.COMPACT', option], REPLY_TIMEOUT_MS);
   if (!(reply instanceof ErrorReply)) return;
-  const address = formatHostPort(endpoint.host, endpoint.port);
-  if (!reply.text.startsWith('ERR syntax error')) throw new AskError(`${address} replied: ${reply.text}`);
-  const files = option === 'DELETE-SALVAGED' ? 'salvaged-*' : 'checkpoints/save-*';
-  throw new AskError(`${address} runs an older release: delete ${files} in its data directory by hand`);
+  throw new AskError(`${formatHostPort(endpoint.host, endpoint.port)} replied: ${reply.text}`);
 }
 
 /** A node notices free space only at its next check, and flushes no new data until then. */
@@ -177,8 +174,6 @@ async function askCompaction(endpoint: NodeEndpoint, words: readonly string[]): 
   if (reply instanceof Uint8Array) return JSON.parse(Buffer.from(reply).toString('utf8')) as CompactionStatus;
   const address = formatHostPort(endpoint.host, endpoint.port);
   const text = reply instanceof ErrorReply ? reply.text : 'an unexpected reply';
-  if (text.startsWith('ERR unknown command'))
-    throw new AskError(`${address} runs an older release that does not support torc compact`);
   throw new AskError(`${address} replied: ${text}`);
 }
 

@@ -60,20 +60,23 @@ async function get(name: string, flags: GetFlags): Promise<void> {
       store.read(key, level === undefined ? {} : { level }).catch(unlessWrongType),
       siblings ? versionsOf(flags, key, level) : versionsIfKnown(flags, key),
     ]);
-    if (reading === undefined)
-      return getCollection(store, key, flags, typeof versions === 'string' ? undefined : versions);
+    if (reading === undefined) return getCollection(store, key, flags, versions);
     if (json) {
       const { values, context } = reading;
-      const shown = typeof versions === 'string' ? null : versions.map(versionJson);
-      const ofRing = versions === 'alone' ? {} : { context: context.toString(), versions: shown };
-      printJson({ key: toJsonBytes(key), values: values.map(toJsonBytes), ...ofRing });
+      const shown = versions?.map(versionJson) ?? null;
+      printJson({
+        key: toJsonBytes(key),
+        values: values.map(toJsonBytes),
+        context: context.toString(),
+        versions: shown,
+      });
       return values.length === 0 ? 1 : 0;
     }
-    if (siblings && typeof versions !== 'string') {
+    if (siblings && versions !== undefined) {
       process.stdout.write(renderTable(versions.map(versionRow)));
       return reading.values.length === 0 ? 1 : 0;
     }
-    const live = typeof versions === 'string' ? 1 : liveOf(versions, Date.now()).length;
+    const live = versions === undefined ? 1 : liveOf(versions, Date.now()).length;
     const printed = formatReadResult(key, reading, live, process.stdout.isTTY);
     process.stdout.write(printed.out);
     process.stderr.write(printed.err);
@@ -114,12 +117,12 @@ function failRead(error: unknown): never {
 }
 
 /** Like `versionsOf`, but tolerates failure: a value that was read is printed even if its siblings cannot be listed. */
-async function versionsIfKnown(flags: GetFlags, key: Uint8Array): Promise<readonly Version[] | 'alone' | 'unknown'> {
+async function versionsIfKnown(flags: GetFlags, key: Uint8Array): Promise<readonly Version[] | undefined> {
   try {
     return await versionsOf(flags, key, flags.level);
   } catch (error) {
     if (!(error instanceof AskError)) throw error;
-    return 'unknown';
+    return undefined;
   }
 }
 
@@ -141,24 +144,18 @@ interface Version {
   readonly expiresAtMs: number;
 }
 
-/**
- * Returns all versions of a key, including those that a normal read hides. Returns `alone` if the server is a
- * standalone node of an older release, which does not support `TORC.SIBLINGS`.
- */
+/** Returns all versions of a key, including those that a normal read hides. */
 async function versionsOf(
   endpoint: NodeEndpoint,
   key: Uint8Array,
   level: Level | undefined,
-): Promise<readonly Version[] | 'alone'> {
+): Promise<readonly Version[]> {
   const reply = await sendCommandToNode(endpoint, [
     'TORC.SIBLINGS',
     key,
     ...(level === undefined ? [] : ['LEVEL', String(level)]),
   ]);
-  if (reply instanceof ErrorReply) {
-    if (reply.text.includes('this node is alone')) return 'alone';
-    throw new AskError(`TORC.SIBLINGS: ${reply.text}`);
-  }
+  if (reply instanceof ErrorReply) throw new AskError(`TORC.SIBLINGS: ${reply.text}`);
   return listOf(reply).map((version) => {
     const [dot, value, expiresAtMs] = listOf(version);
     return {

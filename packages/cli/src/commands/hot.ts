@@ -65,10 +65,7 @@ async function hot({ host, port, credentials, count, json }: HotFlags): Promise<
 async function askHeat(endpoint: NodeEndpoint): Promise<HotSpotReport> {
   const answer = replyText(await sendCommandToNode(endpoint, ['TORC.HOT']));
   if (!answer.startsWith('-')) return JSON.parse(answer) as HotSpotReport;
-  const why = answer.startsWith('-ERR unknown command')
-    ? 'runs an older release that does not support torc hot'
-    : `refused: ${answer.slice(1)}`;
-  throw new AskError(`${formatHostPort(endpoint.host, endpoint.port)} ${why}`);
+  throw new AskError(`${formatHostPort(endpoint.host, endpoint.port)} refused: ${answer.slice(1)}`);
 }
 
 function classesOf(view: ClusterView): PartitionLeaders[] {

@@ -1,6 +1,6 @@
 /**
  * `torc quiesce`: transfers leadership away from a member, or from all members on a host, before a reboot. The members
- * keep their data. A host is quiesced member by member, which nodes of earlier releases understand too.
+ * keep their data. A host is quiesced member by member.
  */
 import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';

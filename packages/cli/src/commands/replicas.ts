@@ -49,10 +49,9 @@ export function replicasCommand(): Command {
 }
 
 async function run(factor: string | undefined, flags: MembershipChangeFlags): Promise<number> {
-  // Ask before a change too: an older release would reject the change itself with a mere syntax error.
+  if (factor !== undefined) return runMembershipChange(['REPLICAS', factor], flags);
   const status = await sendAdminCommandForJson<ReplicationStatus>(flags, 'TORC.REPLICAS');
   if ('refused' in status) return printMembershipChangeRefusal(status, flags.json);
-  if (factor !== undefined) return runMembershipChange(['REPLICAS', factor], flags);
   if (flags.json) printJson(status);
   else process.stdout.write(replicationStatusText(status));
   return 0;

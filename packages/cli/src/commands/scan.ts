@@ -134,7 +134,7 @@ async function* keysOfType(flags: ScanFlags, prefix: Uint8Array, type: string): 
     .toString('latin1')
     .replaceAll(/[*?[\\]/g, '\\$&');
   const options = ['MATCH', Buffer.from(`${escaped}*`, 'latin1'), 'TYPE', type, 'COUNT', '4096'];
-  // With `--key-scope node`, SCAN covers only this node. An older release or a restricted user has nothing else.
+  // With `--key-scope node`, SCAN covers only this node. A restricted user may have nothing else.
   const name = (await hasRingScan(flags)) ? 'TORC.SCAN' : 'SCAN';
   let cursor = '0';
   do {
@@ -148,8 +148,8 @@ async function* keysOfType(flags: ScanFlags, prefix: Uint8Array, type: string): 
 
 async function hasRingScan(flags: ScanFlags): Promise<boolean> {
   try {
-    const reply = await sendCommandToNode(flags, ['TORC.SCAN', '0', 'COUNT', '1']);
-    return !(reply instanceof ErrorReply && reply.text.startsWith('ERR unknown command'));
+    await sendCommandToNode(flags, ['TORC.SCAN', '0', 'COUNT', '1']);
+    return true;
   } catch (error) {
     if (!(error instanceof AskError && error.message.includes('NOPERM'))) throw error;
     return false;

@@ -82,8 +82,7 @@ async function askMember(
 ): Promise<string> {
   const answer = replyText(await sendCommandToNode({ host, port, credentials }, words, WAIT_MS));
   if (!answer.startsWith('-')) return answer;
-  const next = answer.startsWith('-ERR unknown command') ? 'connect to a member that runs this release of Torc' : '';
-  throw new AskError(`${formatHostPort(host, port)} refused: ${answer.slice(1)}`, next);
+  throw new AskError(`${formatHostPort(host, port)} refused: ${answer.slice(1)}`);
 }
 
 function historyText({ epoch, voters, isAgreed, changes }: TopologyHistory): string {

@@ -105,10 +105,7 @@ async function compareOne(
     throw error;
   });
   if (reply instanceof ErrorReply && reply.text.startsWith('ERR'))
-    throw new AskError(
-      `${leader} refused: ${reply.text}`,
-      'upgrade every member to a release that can compare replicas',
-    );
+    throw new AskError(`${leader} refused: ${reply.text}`);
   if (!(reply instanceof Uint8Array)) return false;
   const { isLeader, followers } = JSON.parse(Buffer.from(reply).toString('utf8')) as PartitionComparisonReport;
   const differing = followers.filter(({ verdict }) => verdict === 'differs');

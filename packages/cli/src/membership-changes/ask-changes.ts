@@ -75,7 +75,5 @@ export class MembershipChangePoller {
 
 function jsonOf<Answer>({ host, port }: NodeEndpoint, reply: string): Answer {
   if (!reply.startsWith('-')) return JSON.parse(reply) as Answer;
-  // The command line has validated the arguments, so a syntax error also indicates an older release.
-  const next = /^-ERR (unknown command|syntax error)/.test(reply) ? 'upgrade every member to this release first' : '';
-  throw new AskError(`${formatHostPort(host, port)} refused: ${reply.slice(1)}`, next);
+  throw new AskError(`${formatHostPort(host, port)} refused: ${reply.slice(1)}`);
 }

@@ -65,7 +65,7 @@ export function translateDirectives(
   return translation;
 }
 
-/** Drops `availability-zone` if the node has a rack. Earlier releases ignored the directive, so both may be set. */
+/** Drops `availability-zone` if the node has a rack. Both may be set, and the rack then takes precedence. */
 export function preferRackToZoneDirective(sources: RawSettingsBySource): RawSettingsBySource {
   if (!hasRack(sources)) return sources;
   const [redisFlags, redisFile] = [new Map(sources.redisFlags), new Map(sources.redisFile)];

@@ -28,7 +28,7 @@ function storeOf(before: (request: number, values: Map<string, Buffer>) => Promi
     async write(key, value) {
       await before((requests += 1), values);
       values.set(nameOf(key), Buffer.from(value));
-      return { dot: '', homes: [] };
+      return { dot: '', homes: [], met: 'linearizable' };
     },
     remove: () => Promise.reject(new Error('not asked for')),
     async *pages() {},

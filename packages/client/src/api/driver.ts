@@ -24,8 +24,8 @@ export interface Reading {
   readonly values: readonly NodeBuffer[];
   /** Pass this to `put` to supersede exactly these values. */
   readonly context: Context;
-  /** The guarantee that the read met. Absent if the server runs Torc 0.0. */
-  readonly met?: Met;
+  /** The guarantee that the read met. */
+  readonly met: Met;
 }
 
 /** The result of a successful write. */
@@ -34,8 +34,8 @@ export interface Applied {
   readonly dot: string;
   /** Names of the nodes that are known to have the write on disk. Empty on a standalone node. */
   readonly homes: readonly string[];
-  /** The guarantee that the write met. Absent if the server runs Torc 0.0. */
-  readonly met?: Met;
+  /** The guarantee that the write met. */
+  readonly met: Met;
 }
 
 /**

@@ -20,11 +20,6 @@ export interface Request {
   /** Whether this is a read that any replica in the data centre of the receiving node may answer. */
   readonly readsLocalReplica?: boolean;
   /**
-   * Whether the command accepts the `MET` option. With that option, the reply says whether the operation was
-   * linearizable or only eventually consistent.
-   */
-  readonly wantsMet?: true;
-  /**
    * The consistency level to set on the connection before the command is sent. Used for commands that do not accept a
    * `LEVEL` option. Default: the level of the database or node.
    */
@@ -34,8 +29,6 @@ export interface Request {
 }
 
 export interface CommandChannel extends Pick<StoreDriver, 'subscribe' | 'track'> {
-  /** Whether the server is a standalone node of an earlier release, which supports only Redis commands. */
-  readonly isRedisOnly: boolean;
   /** Returns a successful reply. Failures are thrown, according to the contract of `StoreDriver`. */
   ask(request: Request, call: PendingCall): Reply | Promise<Reply>;
   close(): Promise<void>;

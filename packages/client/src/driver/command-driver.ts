@@ -21,7 +21,6 @@ import type { ScriptValue } from '../api/script-value.ts';
 import {
   parseTorcPutReply,
   parseScanReply,
-  parseGetReply,
   parseTorcGetReply,
   parsePublishReply,
   parseDelReply,
@@ -32,10 +31,8 @@ import {
 import type { Argument, CommandChannel, Request } from './channel.ts';
 
 const PAGE_KEYS = 1000;
-/** TORC.SCAN fails with these on an older release, for a user who may only SCAN, and rather than repeat keys. */
-const NEEDS_PLAIN_SCAN: ReadonlySet<TorcErrorCode> = new Set(['unsupported', 'denied', 'invalid']);
-/** TORC.GET fails with these on an older release, and for a user who may only GET. */
-const NEEDS_PLAIN_GET: ReadonlySet<TorcErrorCode> = new Set(['unsupported', 'denied']);
+/** TORC.SCAN fails with these for a user who may only SCAN, and rather than repeat keys. */
+const NEEDS_PLAIN_SCAN: ReadonlySet<TorcErrorCode> = new Set(['denied', 'invalid']);
 /** The levels at which a read may be served by a replica that is behind its leader. */
 const REPLICA_LEVELS: ReadonlySet<Level | undefined> = new Set([1, 'one', 'local_one', 'local_quorum']);
 
@@ -62,50 +59,35 @@ export class RedisCommandStoreDriver implements StoreDriver {
 
   read(key: Uint8Array, call: PendingCall): Reading | Promise<Reading> {
     const level = call.level ?? this.#options.readLevel;
-    const options = levelWords(level);
-    if (this.#isRedisOnly(options)) return this.#ask(call, { key, args: ['GET', key], mayRepeat: true }, parseGetReply);
     const hasLevelOption = level !== undefined;
-    const [args, readsAnyReplica] = [['TORC.GET', key, ...options], level === 'one' || level === 1];
+    const [args, readsAnyReplica] = [['TORC.GET', key, ...levelWords(level), 'MET'], level === 'one' || level === 1];
     const readsLocalReplica = level === 'local_one';
-    const request: Request = {
-      key,
-      args,
-      mayRepeat: true,
-      wantsMet: true,
-      readsAnyReplica,
-      readsLocalReplica,
-      hasLevelOption,
-    };
+    const request: Request = { key, args, mayRepeat: true, readsAnyReplica, readsLocalReplica, hasLevelOption };
     return this.#ask(call, request, parseTorcGetReply);
   }
 
   write(key: Uint8Array, value: Uint8Array, how: WriteParameters, call: PendingCall): Applied | Promise<Applied> {
     const { freshId, retryBlindWrites = false, writeLevel } = this.#options;
     const { context, expiresInMs, expiresAtMs } = how;
-    const isNamed = freshId !== undefined && !this.#channel.isRedisOnly;
-    const id = how.id ?? (isNamed ? asciiBytes(encodeHex(freshId())) : undefined);
+    const id = how.id ?? (freshId && asciiBytes(encodeHex(freshId())));
     const words: Argument[] = [key, value];
     if (expiresInMs !== undefined) words.push('PX', String(expiresInMs));
     if (expiresAtMs !== undefined) words.push('PXAT', String(expiresAtMs));
     const options: Argument[] = context === undefined ? [] : ['CONTEXT', context.toString()];
     if (id !== undefined) options.push('ID', id);
     const level = call.level ?? writeLevel;
-    options.push(...levelWords(level));
-    if (this.#isRedisOnly(options)) {
-      return this.#ask(call, { key, args: ['SET', ...words], mayRepeat: false }, () => ({ dot: '', homes: [] }));
-    }
+    options.push(...levelWords(level), 'MET');
     call.id = id && operationIdText(id);
     const mayRepeat = id !== undefined && (context !== undefined || retryBlindWrites);
     return this.#ask(
       call,
-      { key, args: ['TORC.PUT', ...words, ...options], mayRepeat, wantsMet: true, hasLevelOption: level !== undefined },
+      { key, args: ['TORC.PUT', ...words, ...options], mayRepeat, hasLevelOption: level !== undefined },
       parseTorcPutReply,
     );
   }
 
   remove(key: Uint8Array, call: PendingCall): boolean | Promise<boolean> {
-    const level = call.level ?? this.#options.writeLevel;
-    const connectionLevel = this.#isRedisOnly(levelWords(level)) ? undefined : level;
+    const connectionLevel = call.level ?? this.#options.writeLevel;
     return this.#ask(call, { key, args: ['DEL', key], mayRepeat: false, connectionLevel }, parseDelReply);
   }
 
@@ -118,15 +100,14 @@ export class RedisCommandStoreDriver implements StoreDriver {
     let cursor = '0';
     const pageBy = (name: string): Promise<ReturnType<typeof parseScanReply>> => {
       const call = beginCall();
-      const level = call.level ?? this.#options.readLevel;
-      const connectionLevel = this.#channel.isRedisOnly ? undefined : level;
+      const connectionLevel = call.level ?? this.#options.readLevel;
       const args = [name, cursor, ...match, 'COUNT', String(PAGE_KEYS), ...(type === undefined ? [] : ['TYPE', type])];
       return call.run(() =>
         this.#ask(call, { key: undefined, args, mayRepeat: true, connectionLevel }, parseScanReply),
       );
     };
     // With `--key-scope node`, SCAN covers only the node that answers. Both commands have the same cursors.
-    let name = this.#channel.isRedisOnly ? 'SCAN' : 'TORC.SCAN';
+    let name = 'TORC.SCAN';
     do {
       const page = await pageBy(name).catch((error: unknown) => {
         if (name === 'SCAN' || !(error instanceof TorcError && NEEDS_PLAIN_SCAN.has(error.code))) throw error;
@@ -156,7 +137,7 @@ export class RedisCommandStoreDriver implements StoreDriver {
     rest: readonly Uint8Array[],
     call: PendingCall,
   ): ScriptValue | Promise<ScriptValue> {
-    const connectionLevel = this.#channel.isRedisOnly ? undefined : (call.level ?? this.#options.writeLevel);
+    const connectionLevel = call.level ?? this.#options.writeLevel;
     const args = ['EVAL', source, String(keys.length), ...keys, ...rest];
     call.runsScript = true;
     return this.#ask(call, { key: keys[0], args, mayRepeat: false, connectionLevel }, parseEvalReply);
@@ -165,7 +146,7 @@ export class RedisCommandStoreDriver implements StoreDriver {
   command(command: RawCommand, call: PendingCall): ScriptValue | Promise<ScriptValue> {
     const { words, key, access } = command;
     const wanted = call.level ?? (access === 'write' ? this.#options.writeLevel : this.#options.readLevel);
-    if (access !== 'current-read' || this.#channel.isRedisOnly) return this.#commandAt(wanted, command, call);
+    if (access !== 'current-read') return this.#commandAt(wanted, command, call);
     if (wanted === undefined && words[0] === 'GET' && key !== undefined) return this.#getCurrent(key, command, call);
     return this.#commandAt(REPLICA_LEVELS.has(wanted) ? 'quorum' : wanted, command, call);
   }
@@ -179,7 +160,8 @@ export class RedisCommandStoreDriver implements StoreDriver {
     try {
       reading = await this.read(key, call);
     } catch (error) {
-      if (!(error instanceof TorcError && NEEDS_PLAIN_GET.has(error.code))) throw error;
+      // The user may have the permission only for GET.
+      if (!(error instanceof TorcError && error.code === 'denied')) throw error;
       return this.#commandAt(undefined, get, call);
     }
     if (reading.met === 'eventual') return this.#commandAt('quorum', get, call);
@@ -199,7 +181,7 @@ export class RedisCommandStoreDriver implements StoreDriver {
       mayBlock,
       readsAnyReplica: level === 'one' || level === 1,
       readsLocalReplica: level === 'local_one',
-      connectionLevel: this.#channel.isRedisOnly ? undefined : level,
+      connectionLevel: level,
     };
     return this.#ask(call, request, parseEvalReply);
   }
@@ -222,18 +204,6 @@ export class RedisCommandStoreDriver implements StoreDriver {
 
   close(): Promise<void> {
     return this.#channel.close();
-  }
-
-  /**
-   * Whether the server is an old standalone node that supports only Redis commands. Throws `unsupported` if it is and
-   * the call needs Torc-specific `options`.
-   */
-  #isRedisOnly(options: readonly Argument[]): boolean {
-    if (!this.#channel.isRedisOnly || options.length === 0) return this.#channel.isRedisOnly;
-    throw new TorcError(
-      'unsupported',
-      'this standalone node runs an old release without consistency levels, causal contexts or write ids: upgrade it',
-    );
   }
 
   #ask<T>(call: PendingCall, request: Request, read: (reply: Reply) => T): T | Promise<T> {

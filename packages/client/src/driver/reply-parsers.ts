@@ -60,20 +60,14 @@ export function toUnknownOutcomeError(error: TorcError, { id }: PendingCall): To
   );
 }
 
-/**
- * Parses the reply to `TORC.GET`: the consistency guarantee that was met (if requested with `MET`), the causal context,
- * then the values.
- */
+/** Parses the reply to `TORC.GET` with `MET`: the guarantee that was met, the causal context, then the values. */
 export function parseTorcGetReply(reply: Reply): Reading {
   const list = listOf(reply);
-  const met = metOf(list[0]);
-  const at = met === undefined ? 0 : 1;
-  const digits = list[at];
+  const [met, digits] = list;
   // The causal context arrives as hexadecimal text. A byte array came over the network, so it is decoded and validated
   // now. A string is not decoded until its first use.
   const context = Context.of(typeof digits === 'string' ? digits : decodeHexVector(textOf(digits)));
-  const values = list.slice(at + 1).map(valueOf);
-  return met === undefined ? { context, values } : { context, values, met };
+  return { context, values: list.slice(2).map(valueOf), met: metOf(met) };
 }
 
 /** Parses the reply to `EVAL`. */
@@ -90,11 +84,6 @@ export function parsePublishReply(reply: Reply): number {
   return reply;
 }
 
-/** Parses the reply to `GET`, which has no context. */
-export function parseGetReply(reply: Reply): Reading {
-  return { context: Context.EMPTY, values: reply === null ? [] : [valueOf(reply)] };
-}
-
 /**
  * Parses the reply to `TORC.PUT`: a map with the write's identifier (node and timestamp) and the replicas that have it.
  */
@@ -102,8 +91,7 @@ export function parseTorcPutReply(reply: Reply): Applied {
   const fields = flatOf(reply);
   const dot = textOf(fieldOf(fields, 'dot'));
   const homes = listOf(fieldOf(fields, 'homes') ?? []).map(textOf);
-  const met = metOf(fieldOf(fields, 'met'));
-  return met === undefined ? { dot, homes } : { dot, homes, met };
+  return { dot, homes, met: metOf(fieldOf(fields, 'met')) };
 }
 
 /** Parses the reply to a `DEL` of one key. */
@@ -130,9 +118,10 @@ export function parseScanReply(reply: Reply): { readonly cursor: string; readonl
   return { cursor: text, keys: listOf(keys).map(valueOf) };
 }
 
-function metOf(reply: Reply | undefined): Met | undefined {
-  const met = isText(reply) ? textOf(reply) : '';
-  return met === 'linearizable' || met === 'eventual' ? met : undefined;
+function metOf(reply: Reply | undefined): Met {
+  const met = textOf(reply);
+  if (met !== 'linearizable' && met !== 'eventual') throw new CodecError('expected linearizable or eventual');
+  return met;
 }
 
 function fieldOf(fields: readonly Reply[], name: string): Reply | undefined {

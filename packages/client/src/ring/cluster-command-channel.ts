@@ -48,11 +48,6 @@ export class ClusterCommandChannel implements CommandChannel {
   readonly #lanes: Lanes;
   readonly #hedgedReads: HedgedReads;
   readonly #tracking: TrackingLink;
-  /**
-   * Whether the servers support the `MET` command option, which makes a reply say whether the operation was
-   * linearizable. Becomes `false` when a server rejects the option, as Torc 0.0 does.
-   */
-  #knowsMet = true;
 
   constructor(platform: ClientPlatform, endpoints: RingEndpoints, budget: RetryBudget) {
     this.#platform = platform;
@@ -61,10 +56,6 @@ export class ClusterCommandChannel implements CommandChannel {
     this.#lanes = new Lanes(platform.clock);
     this.#hedgedReads = new HedgedReads(platform.clock);
     this.#tracking = new TrackingLink(platform, endpoints);
-  }
-
-  get isRedisOnly(): boolean {
-    return this.#endpoints.isRedisOnly;
   }
 
   close(): Promise<void> {
@@ -104,7 +95,7 @@ export class ClusterCommandChannel implements CommandChannel {
 
   /** Sends a read to a replica in the client's zone, if there is one and the level allows it. */
   #readInZone(request: Request, call: PendingCall): Sent | undefined {
-    const { key, mayBlock, readsAnyReplica, readsLocalReplica, wantsMet } = request;
+    const { key, mayBlock, readsAnyReplica, readsLocalReplica } = request;
     if (readsAnyReplica !== true && readsLocalReplica !== true) return undefined;
     if (key === undefined || call.isWrite || mayBlock === true) return undefined;
     const replicas = this.#endpoints.replicasByZone(key) ?? [];
@@ -117,7 +108,7 @@ export class ClusterCommandChannel implements CommandChannel {
       call,
       (replica, attempt) => this.#send([replica, ...others], request, attempt).reply,
     );
-    return { nodes: { preferred: nearest, used: nearest }, asksMet: wantsMet === true && this.#knowsMet, reply };
+    return { nodes: { preferred: nearest, used: nearest }, reply };
   }
 
   /** Handles the failure of the first attempt. */
@@ -165,7 +156,6 @@ export class ClusterCommandChannel implements CommandChannel {
     // would run at the level that an earlier call set on this connection.
     const wanted = request.connectionLevel ?? (request.hasLevelOption === true ? undefined : 'default');
     const connectionLevel = this.#endpoints.levelDenial === undefined ? wanted : undefined;
-    const asksMet = request.wantsMet === true && this.#knowsMet;
     const nodes = { preferred: route[0], used: route[0] };
     call.node = route[0].address;
     const reply = this.#lanes.send(route, request, call, (endpoint) => {
@@ -174,12 +164,12 @@ export class ClusterCommandChannel implements CommandChannel {
       try {
         return request.mayBlock === true
           ? endpoint.askOnOwnConnection(args, call, connectionLevel)
-          : endpoint.ask(asksMet ? [...args, 'MET'] : args, call, connectionLevel);
+          : endpoint.ask(args, call, connectionLevel);
       } catch (error) {
         return Promise.reject(error);
       }
     });
-    return { nodes, asksMet, reply };
+    return { nodes, reply };
   }
 
   async #outcomeOf(sent: Sent, request: Request, call: PendingCall, redirects = 0): Promise<Attempt> {
@@ -193,10 +183,6 @@ export class ClusterCommandChannel implements CommandChannel {
         return await this.#outcomeOf(this.#send([target], request, call), request, call, redirects + 1);
       }
       const error = errorOfReply(reply, call) as TorcError;
-      if (sent.asksMet && error.message === 'ERR syntax error') {
-        this.#knowsMet = false;
-        return await this.#outcomeOf(this.#send([sent.nodes.used], request, call), request, call);
-      }
       const isTransient = error.code === 'unavailable' || (error.code === 'timed-out' && !call.isWrite);
       // A listing waits for an index itself, for longer than one call may take.
       return { error, mayTryAgain: isTransient && indexProgressOf(error) === undefined, isLost: false };
@@ -222,7 +208,6 @@ export class ClusterCommandChannel implements CommandChannel {
 interface Sent {
   /** `used` is set when the request leaves its lane. */
   readonly nodes: { readonly preferred: Endpoint; readonly used: Endpoint };
-  readonly asksMet: boolean;
   readonly reply: Promise<Reply>;
 }
 

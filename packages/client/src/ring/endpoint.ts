@@ -201,10 +201,8 @@ export class Endpoint {
   #setLevel(pipeline: Pipeline, level: ConnectionLevel): void {
     const previous = this.#connectionLevel;
     this.#connectionLevel = level;
-    // A node before 0.5 rejects `default` and would keep the previous level. Sending `quorum` first resets it too.
-    if (level === 'default' && previous !== 'quorum') sendLevel(pipeline, 'quorum', 'close');
     // A user without the permission for TORC.LEVEL may still name `quorum`, and gets the default level.
-    const isOptional = level === 'default' || (level === 'quorum' && previous === 'default');
+    const isOptional = [level, previous].every((one) => one === 'default' || one === 'quorum');
     sendLevel(pipeline, level, isOptional ? 'ignore' : 'close');
   }
 

@@ -42,7 +42,6 @@ export class RingEndpoints {
   #orders = new WeakMap<readonly string[], readonly Endpoint[]>();
   readonly #readBalancer = new ReadBalancer(() => this.#platform.fraction());
   #isStandalone = false;
-  #isRedisOnly = false;
   #refreshedMs = Number.NEGATIVE_INFINITY;
   #refreshing: Promise<void> | undefined;
   #isClosed = false;
@@ -61,14 +60,6 @@ export class RingEndpoints {
   constructor(platform: ClientPlatform, options: RingEndpointsOptions) {
     this.#platform = platform;
     this.#options = options;
-  }
-
-  /**
-   * Whether the configured server is a standalone node running an earlier Torc release, which supports neither
-   * consistency levels nor causal contexts.
-   */
-  get isRedisOnly(): boolean {
-    return this.#isRedisOnly;
   }
 
   get setup(): ConnectionSetup {
@@ -228,14 +219,10 @@ export class RingEndpoints {
     return call.run(() => endpoint.ask(['TORC.SLOTS'], call));
   }
 
-  /**
-   * Detects support for TORC.LEVEL by sending it without a level. This changes nothing, and a node that supports the
-   * command replies with a syntax error.
-   */
+  /** Checks the permission for TORC.LEVEL by sending it without a level, which is a syntax error. */
   async #probeLevels(endpoint: Endpoint, call: PendingCall): Promise<void> {
     const reply = await call.run(() => endpoint.ask(['TORC.LEVEL', 'READ'], call));
     if (reply instanceof ErrorReply && reply.code === 'NOPERM') this.#levelDenial = reply.text;
-    else this.#isRedisOnly = reply instanceof ErrorReply && reply.text !== 'ERR syntax error';
   }
 
   #forgetAllBut(addresses: readonly string[]): void {

@@ -22,8 +22,7 @@ export class SlotTable {
   readonly addresses: readonly string[];
   /**
    * The addresses of the leaders: the nodes that CLUSTER SLOTS lists first for at least one slot. These nodes were up
-   * when the table was built. Other nodes in the table may be down, because earlier Torc releases also list failed
-   * nodes after the leader.
+   * when the table was built.
    */
   readonly leaders: ReadonlySet<string | undefined>;
   /** The availability zone of each address, if the ring reports one. */

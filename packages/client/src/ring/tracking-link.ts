@@ -16,7 +16,7 @@ import { NodeRotation } from './node-rotation.ts';
 
 /** A node that sends nothing for this long after a request is considered dead. A ring answers within 3 s. */
 const SILENCE_MS = 4000;
-/** The delay before a new connection. A refusal means an old release or a missing permission, which will last. */
+/** The delay before a new connection. A refusal means a missing permission, which will last. */
 const RECONNECT_MS = { lost: 100, refused: 30_000 };
 
 const SETUP = [encodeRespCommand(['HELLO', '3']), encodeRespCommand(['CLIENT', 'TRACKING', 'ON'])];

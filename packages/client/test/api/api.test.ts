@@ -126,7 +126,7 @@ describe('a session', () => {
       },
       put: (_, __, options) => {
         levels.push(options?.level);
-        return Promise.resolve<Applied>({ dot: 'n1:1', homes: [] });
+        return Promise.resolve<Applied>({ dot: 'n1:1', homes: [], met: 'linearizable' });
       },
       delete: (_, options) => {
         levels.push(options?.level);

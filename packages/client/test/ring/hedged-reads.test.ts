@@ -7,7 +7,7 @@ import { FakePlatform, slotsReply } from '../support/fake-platform.ts';
 
 const REPLIES: Readonly<Record<string, string>> = {
   CLUSTER: slotsReply([[0, 16_383, ['a:1', 'b:1', 'c:1']]], (host) => host),
-  'TORC.GET': '*1\r\n$2\r\n01\r\n',
+  'TORC.GET': '*2\r\n+eventual\r\n$2\r\n01\r\n',
   DEL: ':0\r\n',
 };
 

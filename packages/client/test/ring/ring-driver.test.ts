@@ -15,8 +15,9 @@ const TABLE = slotsReply([
   [0, 8191, [A, B, C]],
   [8192, 16_383, [B, C, A]],
 ]);
-const APPLIED = '*4\r\n$3\r\ndot\r\n$5\r\nn1:77\r\n$5\r\nhomes\r\n*2\r\n$2\r\nn1\r\n$2\r\nn2\r\n';
-const ABSENT = '*1\r\n$2\r\n01\r\n';
+const APPLIED =
+  '*6\r\n+met\r\n+linearizable\r\n$3\r\ndot\r\n$5\r\nn1:77\r\n$5\r\nhomes\r\n*2\r\n$2\r\nn1\r\n$2\r\nn2\r\n';
+const ABSENT = '*2\r\n+linearizable\r\n$2\r\n01\r\n';
 
 async function begin(
   script: ReplyScript,
@@ -44,12 +45,6 @@ async function failureOf(platform: FakePlatform, work: Promise<unknown>): Promis
   assert.ok(error instanceof TorcError, String(error));
   return error;
 }
-
-it('the client stops asking for the achieved consistency (option MET) once a server rejects that option', async () => {
-  const { platform, store } = await begin((args) => (args.includes('MET') ? '-ERR syntax error\r\n' : ABSENT));
-  for (let n = 0; n < 2; n += 1) assert.equal((await platform.drive(store.read('foo'))).met, undefined);
-  assert.deepEqual(commands(platform), ['b:2 TORC.GET foo MET', 'b:2 TORC.GET foo', 'b:2 TORC.GET foo']);
-});
 
 describe('request routing', () => {
   it('reads at level ONE are spread over replicas, but go to the leader in the second after a write', async (t) => {
@@ -141,18 +136,9 @@ describe('request routing', () => {
       'a:1 TORC.LEVEL READ all WRITE all',
       'a:1 DEL bar',
       'a:1 DEL bar',
-      'a:1 TORC.LEVEL READ quorum WRITE quorum',
       'a:1 TORC.LEVEL READ default WRITE default',
       'a:1 DEL bar',
     ]);
-  });
-
-  it('a node of an earlier release, which rejects the level default, keeps its connection', async () => {
-    const { platform, store } = await begin((words) => (words.includes('default') ? '-ERR unknown\r\n' : ':1\r\n'));
-    await platform.drive(store.delete('bar', { level: 'all' }));
-    const { dials } = platform;
-    assert.equal(await platform.drive(store.delete('bar')), true);
-    assert.equal(platform.dials, dials);
   });
 
   it('SELECT is sent before any other command on a new connection', async () => {
@@ -219,7 +205,7 @@ describe('retries', () => {
   it('a write with a causal context is retried with the same operation id if its connection breaks', async () => {
     const { platform, store } = await begin((_, address) => (address === B ? 'BREAK' : APPLIED));
     const applied = await platform.drive(store.put('foo', 'v', { context: Context.EMPTY, id: 'mine' }));
-    assert.deepEqual(applied, { dot: 'n1:77', homes: ['n1', 'n2'] });
+    assert.deepEqual(applied, { dot: 'n1:77', homes: ['n1', 'n2'], met: 'linearizable' });
     assert.deepEqual(commands(platform), [
       'b:2 TORC.PUT foo v CONTEXT 01 ID mine MET',
       'c:3 TORC.PUT foo v CONTEXT 01 ID mine MET',

@@ -26,7 +26,7 @@ const MEANINGS: Readonly<Record<string, string>> = {
   WRONGTYPE: 'The command does not apply to the type of the key.',
 };
 
-const OTHER = 'Further codes, and errors on members of older releases.';
+const OTHER = 'Errors with other codes.';
 
 export function errorCard({ errors, partitions, unknownCommands }: DashboardSnapshot): View {
   const columns: Column<ErrorSummary>[] = [

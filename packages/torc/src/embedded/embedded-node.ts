@@ -53,7 +53,7 @@ export class EmbeddedNode implements CommitLogBatchListener {
   }
 
   ask(
-    { args, connectionLevel, wantsMet, isRaw }: Request,
+    { args, connectionLevel, isRaw }: Request,
     db: number,
     call: PendingCall,
     order: CallOrder,
@@ -61,7 +61,7 @@ export class EmbeddedNode implements CommitLogBatchListener {
     if (this.#stopReason !== undefined) throw this.#stopReason;
     try {
       const commands = isRaw === true ? this.#rawCommands : this.#commands;
-      const reply = commands.ask(wantsMet === true ? [...args, 'MET'] : args, db, connectionLevel, call, order);
+      const reply = commands.ask(args, db, connectionLevel, call, order);
       if (reply instanceof Promise) return this.#wait(reply, call);
       const error = refusalOf(reply, call);
       if (error !== undefined) throw error;
@@ -238,7 +238,6 @@ export function createEmbeddedCommandChannel(
   // The calls that were pending on a killed node never leave their order, so a restarted node needs a new one.
   const orders = new WeakMap<EmbeddedNode, CallOrder>();
   return {
-    isRedisOnly: false,
     ask(request, call) {
       call.subject = request;
       call.node = name;

@@ -104,7 +104,7 @@ export class ImportTarget {
     const error = await this.errorOf(db, 'TORC.DB', 'MARKUNKNOWN', String(db));
     if (error === '') return;
     this.#note(
-      `note: database ${db} could not be marked as imported, so torc db may wrongly call it safe to shard (${stripControlCharacters(error)}): send TORC.DB MARKUNKNOWN ${db} as an administrator, to a node of release 0.4 or later`,
+      `note: database ${db} could not be marked as imported, so torc db may wrongly call it safe to shard (${stripControlCharacters(error)}): send TORC.DB MARKUNKNOWN ${db} as an administrator`,
     );
   }
 

@@ -43,7 +43,7 @@ export interface HealthSummary {
 export function healthHeadlineOf(condition: HealthSummary): ClusterStatusHeadline {
   const headline = withRisks(mostUrgent(condition), condition);
   const { unchecked = [] } = condition;
-  const note = `This page cannot check ${namesOf(unchecked)}, whose release is older: run torc status`;
+  const note = `This page cannot check ${namesOf(unchecked)}, because embedded members send no reports: run torc status`;
   return { ...headline, more: [...headline.more.slice(0, MAX_PROBLEMS), ...(unchecked.length > 0 ? [note] : [])] };
 }
 

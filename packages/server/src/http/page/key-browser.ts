@@ -52,7 +52,7 @@ export async function scanPageOfKeys(
   const mayList = rights.allows('torc.range') && rights.readsPrefix(query.db, prefix);
   // The cursor of a scan is a number.
   const listsInOrder = query.cursor === null ? isOrdered && mayList : !/^\d+$/.test(query.cursor);
-  // Another member may have no index, or run an older release.
+  // Another member may have no index.
   const refused = (error: unknown): undefined => {
     if (!(error instanceof HttpError) || query.cursor !== null) throw error;
   };

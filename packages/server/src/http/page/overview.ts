@@ -24,7 +24,7 @@ import { type BackgroundTaskBacklog, TaskProgressEstimator } from './task-progre
 /** A larger ring is drawn from a sample of its partitions. */
 const MAX_DRAWN_PARTITIONS = 512;
 
-/** A member of an older release counts as up, although it has no figures. */
+/** An embedded member counts as up, although it has no figures. */
 const STATES: Readonly<Record<MissingDashboardReportReason, NodeState>> = {
   unreachable: 'down',
   'timed-out': 'not responding',
