@@ -5,11 +5,6 @@
 #
 #   kubectl apply -f torc.yaml
 #   kubectl scale statefulset/torc --replicas=3    # only the first time
-#
-# If you previously applied a version of this file that set `replicas`, first delete that line from the last-applied
-# configuration. Otherwise the replica count is reset to 1:
-#
-#   kubectl apply edit-last-applied statefulset/torc
 apiVersion: policy/v1
 kind: PodDisruptionBudget
 metadata:

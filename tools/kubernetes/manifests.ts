@@ -8,11 +8,6 @@ const RING_HEADER = `# A ring of three to nine nodes with TLS and users. It need
 #
 #   kubectl apply -f torc.yaml
 #   kubectl scale statefulset/torc --replicas=3    # only the first time
-#
-# If you previously applied a version of this file that set \`replicas\`, first delete that line from the last-applied
-# configuration. Otherwise the replica count is reset to 1:
-#
-#   kubectl apply edit-last-applied statefulset/torc
 `;
 
 const BACKUP_HEADER = `# Backs up the ring of torc.yaml to S3 every night, verifies the backup, and keeps the newest seven. It needs a secret

@@ -19,9 +19,6 @@ const MAX_HASH = 0xffffffff;
 /**
  * A scan cursor is the hash value of the next field. To fit a signed 32-bit integer, the values from `UPPER_HALF` on
  * are grouped, and a page ends with a group. A group's cursor is an *alias*, one of the last values of the lower half.
- *
- * Releases up to 0.5 issue every hash value as a cursor. A value that a field has is therefore never an alias, and a
- * scan from the upper half keeps hash values. Given an alias, those releases repeat fields, but skip none.
  */
 const UPPER_HALF: number = 2 ** 31;
 const HASHES_PER_ALIAS: number = 2 ** 16;
@@ -112,26 +109,21 @@ export class FieldValueMap {
       for (let isAtEntry = cursor.seekRank(0); isAtEntry; isAtEntry = cursor.next()) visit();
       return 0;
     }
-    const isAlias = from >= FIRST_ALIAS && from < UPPER_HALF && !this.#hasHash(from);
+    const isAlias = from >= FIRST_ALIAS && from < UPPER_HALF;
     const firstHash = isAlias ? UPPER_HALF + (from - FIRST_ALIAS) * HASHES_PER_ALIAS : from;
     let lastHash = -1;
     let isAtEntry = from <= MAX_HASH && cursor.seek(keyOf(firstHash, EMPTY_SPAN));
     for (let visited = 0; isAtEntry; visited += 1, isAtEntry = cursor.next()) {
       const hash = hashAt(cursor);
       if (visited >= count && hash !== lastHash) {
-        if (hash < FIRST_ALIAS || from >= UPPER_HALF) return hash;
+        if (hash < FIRST_ALIAS) return hash;
         const alias = aliasOf(hash);
-        if (hash >= UPPER_HALF && alias > aliasOf(lastHash) && !this.#hasHash(alias)) return alias;
+        if (hash >= UPPER_HALF && alias > aliasOf(lastHash)) return alias;
       }
       lastHash = hash;
       visit();
     }
     return 0;
-  }
-
-  #hasHash(hash: number): boolean {
-    const cursor = this.#tree.cursor();
-    return cursor.seek(keyOf(hash, EMPTY_SPAN)) && hashAt(cursor) === hash;
   }
 
   /** Sorts the entries by hash value, as is necessary before the tree gets pages. */

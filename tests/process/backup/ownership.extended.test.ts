@@ -81,19 +81,14 @@ describe('a backup location shared by a store and its restored copy', { timeout:
     assert.match(String(stderr.mock.calls[0]?.arguments[0]), /is of another store, so nothing was deleted/);
   });
 
-  test('in the format of release 0.2, accepts backups from the copy until the original backs up again', async () => {
+  test('in the format of release 0.2, belongs to the original', async () => {
     copyTo('old');
     const archive = archiveAt('old');
     for (const id of first) {
       const { originalStoreId: _, ...manifest } = await archive.manifest(id);
       await archive.target.put(`${id}/manifest`, [encodeManifest(manifest)]);
     }
-    const copy = await restoredAndFlushed('old');
-    await torc('create old', copy);
-    await torc('create old', copy);
-    await torc('prune old --keep 2', copy);
-    assert.deepEqual((await idsIn('old')).slice(0, -2), first);
+    await torc('create old', await restoredAndFlushed('old'), 1);
     await torc('create old', original);
-    await torc('create old', copy, 1);
   });
 });

@@ -180,16 +180,16 @@ describe('a ring of three processes', { skip: skipUnlessTorc || redisCliMissing 
     await assert.rejects(redis.call('torc.resolve', 'traced', 'mine:1', 'all'), /syntax error/);
 
     const lines = (await other.call('torc.explain', 'traced', 'level', 'all')) as string[];
-    const replicas = lines.filter((line) => line.startsWith('seat '));
+    const replicas = lines.filter((line) => line.startsWith('replica '));
     assert.equal(replicas.length, 3);
     for (const replica of replicas)
-      assert.match(replica, new RegExp(`n[123]( \\(this node\\))?, dc .*, votes: ${put[1]} 3 bytes$`));
+      assert.match(replica, new RegExp(`n[123]( \\(this node\\))?, dc .*, up: ${put[1]} 3 bytes$`));
     assert.equal(replicas.filter((replica) => replica.includes('(this node)')).length, 1);
-    assert.ok(lines.includes(`read: at all: ${put[1]} 3 bytes`));
-    assert.match(lines.find((line) => line.startsWith('met: ')) ?? '', /quorum.*all/);
-    assert.ok(lines.some((line) => line.startsWith('here: memtable: ')));
+    assert.ok(lines.includes(`read at level all: ${put[1]} 3 bytes`));
+    assert.match(lines.find((line) => line.startsWith('consistency levels met: ')) ?? '', /quorum.*all/);
+    assert.ok(lines.some((line) => line.startsWith('this node: memtable: ')));
     const none = (await redis.call('torc.explain', 'never')) as string[];
-    assert.equal(none.filter((line) => /^seat .*: no record$/.test(line)).length, 3);
+    assert.equal(none.filter((line) => /^replica .*: no record$/.test(line)).length, 3);
   });
 
   test('DBSIZE, KEYS, SCAN and the slot commands cover the keys of all nodes exactly once', async () => {
@@ -330,7 +330,7 @@ describe('a ring of three processes', { skip: skipUnlessTorc || redisCliMissing 
     assert.equal(await many.unlink('m0', 'm1', 'none'), 2);
     assert.equal((await many.keys('*')).length, 98);
     const explained = (await many.call('torc.explain', 'm5')) as string[];
-    assert.equal(explained.filter((line) => /^seat .*n2, .*, down: did not answer/.test(line)).length, 1);
+    assert.equal(explained.filter((line) => /^replica .*n2, .*, down: did not answer/.test(line)).length, 1);
     assert.equal(await many.flushdb(), 'OK');
     assert.equal(await many.dbsize(), 0);
     const slots = (await one.call('cluster', 'slots')) as [number, number, [string, number, string]][];

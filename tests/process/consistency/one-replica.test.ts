@@ -63,12 +63,8 @@ for (const isStandalone of [true, false]) {
       assert.ok(wallMsFromStamp(Number(/:(\d+)/.exec(other)?.[1])) <= Date.now() + 60_000);
     });
 
-    test('TORC.LEVEL without arguments fails on a standalone node, but returns the levels on a ring', async () => {
-      const standaloneError =
-        '-"ERR this node is alone (standalone), and this command requires a ring; see torc start --help"';
-      assert.deepEqual(await ask('TORC.LEVEL'), [
-        isStandalone ? standaloneError : '*[$"read" $"quorum" $"write" $"quorum"]',
-      ]);
+    test('TORC.LEVEL without arguments returns the levels', async () => {
+      assert.deepEqual(await ask('TORC.LEVEL'), ['*[$"read" $"quorum" $"write" $"quorum"]']);
     });
 
     test('reads and writes succeed at every consistency level that one replica can satisfy', async () => {

@@ -89,7 +89,7 @@ describe('data larger than memory', { skip: isTestingRedis }, () => {
     assert.ok(Array.isArray(lines));
     const text = lines.map((line) => replyToText(line)).join('\n');
     for (const step of [
-      /^key: bucket 0, slot \d+/,
+      /^key: database 0, slot \d+/,
       /^memtable: absent$/m,
       /^table \d+ \((bottom|run \d+)\): whole$/m,
       /^blocks: /m,

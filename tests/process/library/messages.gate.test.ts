@@ -103,16 +103,15 @@ test('each entry point refuses an unknown option', async () => {
   await fails((ring as Pick<typeof store, 'listen'>).listen({ port: 1 }), 'invalid', /takes no arguments/);
 });
 
-test('null selects the default timeout and conflict rule, as it did in release 0.3', async () => {
+test('null selects the default timeout and conflict rule', async () => {
   const options = JSON.parse('{"timeoutMs":null,"buckets":[{"name":"sets","db":1,"conflict":null}]}') as OpenOptions;
   await using store = await open(join(root, 'nulls'), options);
   await store.bucket('sets').put('k', 'v');
 });
 
-test('sizes of zero or less are accepted, as they were in release 0.3', async () => {
-  await using store = await open(join(root, 'small'), { memoryBytes: -1, memtableBytes: 0 });
-  await store.put('k', 'v');
-  assert.equal(String(await store.get('k')), 'v');
+test('sizes of zero or less are refused', async () => {
+  await fails(open(join(root, 'small'), { memoryBytes: -1 }), 'invalid', /memoryBytes .* above 0/);
+  await fails(open(join(root, 'small'), { memtableBytes: 0 }), 'invalid', /memtableBytes .* above 0/);
 });
 
 test('a path that names a file is explained', async () => {

@@ -1,4 +1,4 @@
-/** The programs and the command lines of earlier releases work with today's nodes. */
+/** The command line with which an earlier release created a ring still starts it. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
@@ -6,28 +6,7 @@ import { installEarlierRelease } from '@torc/testkit/processes/release';
 import { TorcRing, waitUntilJoined } from '@torc/testkit/processes/torc-ring';
 import { run } from '../large-values/round-trips.ts';
 
-const RELEASES = ['d78ca06f', '968d9d48'].map(installEarlierRelease);
 const RELEASE_0_4 = installEarlierRelease('18f3fe69');
-
-test('0.2 and 0.3 back up and restore a ring with a paged string, a large flush and a command across databases', {
-  skip: skipUnlessTorc || RELEASES.find(({ missing }) => missing)?.missing,
-  timeout: 300_000,
-}, async () => {
-  await using ring = await TorcRing.start();
-  await ring.waitUntilBalanced();
-  const node = ring.node(1);
-  await run(node, ['MSET', ...Array.from({ length: 4000 }, (_, n) => `flushed-${n}`)], ['FLUSHDB']);
-  await run(node, ['SETBIT', 'bits', '400000', '1'], ['SET', 'moved', 'value'], ['MOVE', 'moved', '1']);
-  for (const [index, { checkout }] of RELEASES.entries()) {
-    const backup = `"${process.execPath}" --conditions=torc-src "${checkout}/packages/cli/src/main.ts" backup`;
-    await ring.run(`${backup} create backups-${index}`);
-    await run(node, ['FLUSHALL']);
-    await ring.run(`${backup} restore backups-${index} --replace`);
-    assert.equal(await run(node, ['DBSIZE']), 1);
-    assert.equal(await run(node, ['BITPOS', 'bits', '1']), 400_000);
-    assert.equal(await run(node, ['SELECT', '1'], ['STRLEN', 'moved']), 5);
-  }
-});
 
 test('a ring that 0.4 created with repeated lists starts with the same flags, also on a lost disk', {
   skip: skipUnlessTorc || RELEASE_0_4.missing,

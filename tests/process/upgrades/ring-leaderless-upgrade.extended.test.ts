@@ -5,17 +5,14 @@
  */
 import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
-import { createServer } from 'node:net';
 import { after, before, describe, test } from 'node:test';
 import { fileURLToPath } from 'node:url';
-import type { NodeStatus } from '@torc/server/status';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
 import { planRing, type RingPlan, waitUntilJoined, waitUntilReplicasCaughtUp } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
-import { helloFrame } from '@torc/testkit/clients/raw-peer';
 
 const RING = fileURLToPath(new URL('ring-ec3adf9/', import.meta.url));
 /** The expected keys and values. A deleted key has the text `null` as its value. */
@@ -53,31 +50,6 @@ describe('data from a release without leaders', { skip: skipUnlessTorc }, () => 
   });
   after(async () => {
     await Promise.all(nodes.map((node) => node.remove()));
-  });
-
-  test('a node with peers on the old release answers UNAVAILABLE, and logs the mismatch', async (context) => {
-    await using node = await start(3);
-    using client = await RawRespClient.connect(node.port);
-    const clusterId =
-      (JSON.parse(((await client.command('TORC.STATUS')) as Buffer).toString()) as NodeStatus).ring?.clusterId ?? '';
-    for (const number of [1, 2]) {
-      // The handshake of that release names no features.
-      const hello = helloFrame({ clusterId, node: `n${number}`, boot: 2, formatNumber: 1, features: [] });
-      const peer = createServer((socket) =>
-        socket
-          .on('error', () => undefined)
-          .resume()
-          .write(hello),
-      );
-      peer.listen(founders[number - 1]?.peerPort, '127.0.0.1');
-      context.after(() => void peer.close());
-    }
-    await until('the node has met both', ELECTION_TIMEOUT_MS, async () => {
-      const reply = await client.command('GET', 'k0');
-      return reply instanceof ErrorReply && /^UNAVAILABLE .*n1, n2 .*stop all nodes/.test(reply.message);
-    });
-    await until('it is in the log', ELECTION_TIMEOUT_MS, () => node.output.includes('leaders-differ'));
-    assert.doesNotMatch(node.output, /^torc joined/m);
   });
 
   test('after the upgrade, any two nodes serve all keys, even the two that had each missed writes', async () => {

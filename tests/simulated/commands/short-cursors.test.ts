@@ -1,4 +1,4 @@
-/** The cursors of SCAN and its relatives fit a signed 32-bit integer, and those of release 0.5 remain valid. */
+/** The cursors of SCAN and its relatives fit a signed 32-bit integer. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { SimRing } from '@torc/testkit/sim-ring';
@@ -45,13 +45,13 @@ for (const [layout, options] of Object.entries({ unsharded: {}, sharded: { unsha
       assert.deepEqual(items, names);
     }
     assert.deepEqual(await first(`EVAL "${IN_LUA}" 0`), [names.length]);
-    // TORC.SCAN has the cursors of release 0.5.
+    // A client may change between both commands, although TORC.SCAN returns only full cursors.
     const mixed = await scanAll(clients, (cursor, page) => `${page % 3 === 1 ? 'TORC.SCAN' : 'SCAN'} ${cursor}`);
     assert.deepEqual(mixed.items, names);
   });
 }
 
-test('HSCAN, SSCAN and ZSCAN have cursors below 2^31, and continue from larger ones', async () => {
+test('HSCAN, SSCAN and ZSCAN have cursors below 2^31', async () => {
   const client = (await SimRing.start()).pipeline('n1');
   const names = namesOf('name', 1500).sort();
   await client(`HSET H ${names.join(' 1 ')} 1`, `SADD S ${names.join(' ')}`, `ZADD Z 1 ${names.join(' 1 ')}`);
@@ -63,6 +63,4 @@ test('HSCAN, SSCAN and ZSCAN have cursors below 2^31, and continue from larger o
       names,
     );
   }
-  const upper = await scanAll([client], (cursor, page) => `SSCAN S ${page === 0 ? 2 ** 31 : cursor} COUNT 30`);
-  assert.ok(upper.maxCursor > 2 ** 31 && upper.items.length > 600 && upper.items.length < 900);
 });

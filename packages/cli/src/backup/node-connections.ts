@@ -13,12 +13,11 @@ import type {
   ExportPlan,
   JointSnapshotPlan,
 } from '@torc/server/admin/backup-plan';
-import { LEGACY_BACKUP_INTERRUPTED_ERROR, NEEDS_JOINT_SNAPSHOT_ERROR } from '@torc/server/backup/open-snapshots';
-import { AskError } from '@torc/server/net/ask-server';
+import { NEEDS_JOINT_SNAPSHOT_ERROR } from '@torc/server/backup/open-snapshots';
 import { lookupHost } from '@torc/server/net/host-resolver';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
-import { sendCommandToNode, type NodeEndpoint } from '../ask-node.ts';
+import { commandRefusedError, sendCommandToNode, type NodeEndpoint } from '../ask-node.ts';
 import { isFullBudgetError } from '../budget/budget-watch.ts';
 import { NODEJS_CLIENT_PLATFORM } from '../client-platform.ts';
 import { retry, RETRY_POLICIES } from '../retry.ts';
@@ -52,7 +51,6 @@ export class NodeConnections {
   readonly endpoint: NodeEndpoint;
   /** The bytes of the requests and replies that went through `read`, without their framing. */
   transferredBytes = 0;
-  readonly #program: string;
   #address: string;
   readonly #machine = { ...NODEJS_CLIENT_PLATFORM, dial: createDialer(lookupHost, new Uint8Array(READ_BYTES)) };
   readonly #pipelines = new Map<string, Pipeline>();
@@ -66,7 +64,6 @@ export class NodeConnections {
     { program = 'backup', keepAliveIntervalMs = KEEP_ALIVE_INTERVAL_MS }: NodeConnectionsOptions = {},
   ) {
     this.command = `TORC.${program.toUpperCase()}`;
-    this.#program = program;
     this.#keepAliveIntervalMs = keepAliveIntervalMs;
     this.endpoint = { host, port, credentials };
     this.#address = formatHostPort(host, port);
@@ -76,11 +73,7 @@ export class NodeConnections {
   async firstPlan<Plan extends ExportPlan = BackupPlan>(): Promise<Plan> {
     const reply = await sendCommandToNode(this.endpoint, this.#planWords(), REPLY_TIMEOUT_MS);
     if (!(reply instanceof ErrorReply)) return jsonIn(reply) as Plan;
-    const isOld = reply.text.startsWith('ERR unknown command');
-    const problem = isOld
-      ? `is not a Torc node, or runs an older release: use its own torc ${this.#program}`
-      : `refused: ${reply.text}`;
-    throw new AskError(`${this.#address} ${problem}`);
+    throw commandRefusedError(this.#address, reply.text);
   }
 
   async plan<Plan extends ExportPlan = BackupPlan>(): Promise<Plan> {
@@ -223,8 +216,7 @@ export class NodeConnections {
       const reply = await pipeline.ask(encodeRespCommand(words), { isOver: false, onSend: () => {} });
       if (!(reply instanceof ErrorReply)) return reply;
       const message = `${address} answered: ${reply.text}`;
-      if (reply.text === NEEDS_JOINT_SNAPSHOT_ERROR || reply.text === LEGACY_BACKUP_INTERRUPTED_ERROR)
-        throw new NeedsJointSnapshot(message);
+      if (reply.text.startsWith(NEEDS_JOINT_SNAPSHOT_ERROR)) throw new NeedsJointSnapshot(message);
       if (isFullBudgetError(reply.text)) throw new FullBudget(message);
       throw PERMANENT.test(reply.text) ? new BackupError(message) : new TransientBackupError(message);
     } catch (error) {

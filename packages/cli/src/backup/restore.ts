@@ -15,7 +15,6 @@ import type { Manifest, BackedUpPartition } from './manifest.ts';
 import { type NodeConnections, retryOnTransientBackupError } from './node-connections.ts';
 import { PartitionRestorer } from './partition-restorer.ts';
 import { restoreLevels } from './restore-levels.ts';
-import { storeIdFromLegacyManifest } from './store-id.ts';
 
 const SHARES_AT_ONCE = 8;
 /** Followers count their keys a moment after a flush, so a target with keys is checked again after this pause. */
@@ -99,7 +98,6 @@ export class BackupRestorer {
       await inParallel(this.shares, SHARES_AT_ONCE, (share) => new PartitionRestorer(job, share).run(plan));
       // This precedes the users, whose passwords may lock this connection out.
       for (const problem of await budgets.finish(filled, () => this.#measure())) problems.add(problem);
-      if (problems.size === 0) await this.#markAsSuccessor(plan);
       notes.push(...(await retryOnTransientBackupError(() => restoreLevels(link, this.#databases, replaces))));
       if (chosen === undefined)
         kept.libraries = await retryOnTransientBackupError(() => restoreFunctionLibraries(link, libraries, replaces));
@@ -125,7 +123,7 @@ export class BackupRestorer {
     );
   }
 
-  /** Tells the members that the restore has begun, or with 0 that it has ended. Release 0.5 ignores that. */
+  /** Tells the members that the restore has begun, or with 0 that it has ended. */
   async #announce(plan: BackupPlan, backupMs: number): Promise<void> {
     const list = this.#databases.map(({ db }) => db).join();
     if (list !== '') await this.#link.broadcast(plan, ['TORC.BACKUP', 'RESTORING', String(backupMs), list]);
@@ -143,14 +141,6 @@ export class BackupRestorer {
       }
     });
     return size;
-  }
-
-  /** Lets a target that now has all keys of a backup of release 0.2 add backups after it (`store-id.ts`). */
-  async #markAsSuccessor(plan: BackupPlan): Promise<void> {
-    const isPartial = this.#manifest.databases.some((one) => one.keys > 0 && !this.#databases.includes(one));
-    const storeId = storeIdFromLegacyManifest(this.#manifest);
-    if (storeId === undefined || isPartial || plan.storeIds.length > 0) return;
-    await this.#link.broadcast(plan, ['TORC.BACKUP', 'MARK', String(storeId)]);
   }
 
   #partialNotes(): string[] {

@@ -3,13 +3,12 @@
  * its data, would become the newest, and pruning would delete the good ones.
  *
  * 1. A location belongs to the store of its newest backup, and passes to another only with `--take-over`.
- * 2. Release 0.2 also accepted a store that was restored from the newest backup. That still holds for the backups that
- *    it wrote, but the original store keeps its right to return.
+ * 2. If the newest backup names an original store, that store may take the location back.
  *
  * The id is kept in the nodes' data directories, so it is lost with the data. A cluster id would not do: a ring that is
  * founded again with the same addresses has the same one.
  */
-import { createHash, randomInt } from 'node:crypto';
+import { randomInt } from 'node:crypto';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import type { Manifest } from './manifest.ts';
 
@@ -17,12 +16,6 @@ const ID_BYTES = 6;
 
 /** The fields by which a new manifest names the stores that may add to its location. */
 export type BackupLocationOwnerIds = Required<Pick<Manifest, 'storeId' | 'originalStoreId'>>;
-
-/** Returns the id for a store that is restored from a backup of release 0.2, and `undefined` for a later backup. */
-export function storeIdFromLegacyManifest({ id, originalStoreId }: Manifest): number | undefined {
-  if (originalStoreId !== undefined) return undefined;
-  return createHash('sha256').update(id).digest().readUIntLE(0, ID_BYTES) || 1;
-}
 
 /** Returns `undefined` unless one of a store's ids entitles it to add a backup after `newest`. */
 export function locationOwnerIdsForNextBackup(
@@ -32,8 +25,7 @@ export function locationOwnerIdsForNextBackup(
   const { storeId, originalStoreId = null } = newest;
   if (storeIds.includes(storeId)) return { storeId, originalStoreId };
   if (originalStoreId !== null && storeIds.includes(originalStoreId)) return claimLocationForStore(originalStoreId);
-  const successor = storeIds.find((id) => id === storeIdFromLegacyManifest(newest));
-  return successor === undefined ? undefined : { storeId: successor, originalStoreId: storeId };
+  return undefined;
 }
 
 /** Claims a location for one store alone. A store without an id gets a new one. */

@@ -6,7 +6,6 @@ import { Command } from 'commander';
 import { toJsonBytes } from '@torc/server/bytes-text';
 import { sendCommandToNode } from '../ask-node.ts';
 import { addKeyOptions, parseKeyArgument, type KeyCommandFlags } from '../flags/data-flags.ts';
-import { explainText } from '../keys/explain-text.ts';
 import { EXIT_FAILED, runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
 import { addExamples } from '../command-help.ts';
@@ -40,6 +39,6 @@ async function explain(name: string, flags: KeyCommandFlags): Promise<number> {
   }
   const lines = Array.isArray(reply) ? reply.map(replyText) : [];
   if (json) printJson({ key: toJsonBytes(key), lines });
-  else process.stdout.write(explainText(lines));
+  else process.stdout.write(lines.map((line) => `${line}\n`).join(''));
   return 0;
 }

@@ -140,18 +140,3 @@ test('a scan returns every field that is present throughout, while pages split a
   const lasting = seen.filter((field) => field.startsWith('lasting'));
   assert.deepEqual(lasting.sort(), Array.from({ length: 100 }, (_, n) => `lasting${n}`).sort());
 });
-
-test('a scan cursor of release 0.5 just below 2^31 resumes at its field', () => {
-  const store = new MemoryStore(DEFAULT_TREE_SIZE_LIMITS, EMPTY_HASH_TEMPLATE);
-  store.run((collection) => {
-    const hash = new Hash(collection, 0);
-    for (let n = 0; n < 2000; n += 1) hash.set(span(`field:${n}`), span('v'));
-    const cursorOf = (field: string): number => collection.head.hash(span(field)) >>> 0;
-    let n = 0;
-    while (cursorOf(`rare:${n}`) >>> 14 !== 2 ** 17 - 1) n += 1;
-    hash.set(span(`rare:${n}`), span('v'));
-    const fields: string[] = [];
-    hash.map.scan(cursorOf(`rare:${n}`), 1, () => fields.push(text(hash.map.field())));
-    assert.deepEqual(fields, [`rare:${n}`]);
-  });
-});

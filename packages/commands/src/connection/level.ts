@@ -1,6 +1,5 @@
 /** TORC.LEVEL, READONLY, READWRITE and ASKING: the consistency levels and the routing of a connection. */
 import { levelText } from '@torc/base/consistency-level';
-import { COMMAND_REQUIRES_RING_ERROR } from '../errors.ts';
 import { parseLevelsChange, readLevelIn, writeLevelIn } from '../routing/levels.ts';
 import type { CommandTableRow } from '../table/row.ts';
 
@@ -15,11 +14,6 @@ const torcLevel: CommandTableRow = {
     'Sets the read and write consistency levels of this connection, or removes one with DEFAULT, and returns those in effect.',
   syntax: '[READ level] [WRITE level]',
   run(call): void {
-    // On a standalone node, TORC.LEVEL without arguments must fail, because the Torc 0.0 client relies on this error to
-    // detect a standalone node. Without the error, that client would connect to the address in CLUSTER SLOTS instead of
-    // its configured address. If the client connects through a tunnel, the CLUSTER SLOTS address may reach a different
-    // server.
-    if (call.ringHost === undefined && call.args.count === 1) return call.reply.error(COMMAND_REQUIRES_RING_ERROR);
     const { db, reply, session } = call;
     const change = parseLevelsChange(call, 1);
     if (typeof change === 'string') return reply.error(change);

@@ -6,9 +6,8 @@
  * *short* cursor of cell `n` is `2n + 1`.
  *
  * 1. No short cursor is also issued as a full one. An odd full cursor within position 0 is passed by reading on.
- * 2. Releases up to 0.5 take a short cursor for one within position 0. They repeat keys, but skip none.
- * 3. A scan that has got a full cursor keeps full cursors. An older member therefore restarts it at most once.
- * 4. If the pattern has a hash tag, the cursor is *relative*: an even number that omits the position. An older member
+ * 2. A scan that has got a full cursor keeps full cursors.
+ * 3. If the pattern has a hash tag, the cursor is *relative*: an even number that omits the position. Release 0.6
  *    restarts the tag at such a cursor. So does a reader with the other order, which then ends its reply with the cell.
  */
 import { ringPositionOf } from '@torc/base/position';

@@ -70,8 +70,8 @@ export const torcScan: CommandTableRow = {
 };
 
 /**
- * An exact scan covers the whole ring, and returns no key twice. Its cursors are full ones, because an older member
- * would repeat keys after a short one.
+ * An exact scan covers the whole ring, and returns no key twice. Its cursors are full ones, because a member of
+ * release 0.6 would repeat keys after a relative one.
  */
 async function scanPage(call: Call, isExact: boolean): Promise<ReplyRenderer> {
   const asked = parse(call);

@@ -27,7 +27,7 @@ export const torcExplain: CommandTableRow = {
     const key = call.copy(1);
     const here = await explainHere(node, db, key);
     const lines = await ring.explain(db, key, level);
-    return (reply) => reply.value([...lines, ...here.map((line) => `here: ${line}`)]);
+    return (reply) => reply.value([...lines, ...here.map((line) => `this node: ${line}`)]);
   },
 };
 

@@ -1,10 +1,10 @@
-/** Tests the short cursors of SCAN against a model of the readers, alone and in turn with release 0.5. */
+/** Tests the short cursors of SCAN against a model of the readers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { ringPositionOf } from '@torc/base/position';
 import { type KeysPage, ScanPageBuilder } from '../../src/keys/scan-page-builder.ts';
 
-/** Lists keys by their full cursors. It is also the whole SCAN of release 0.5. */
+/** Lists keys by their full cursors. */
 type Reader = (cursor: number, count: number) => KeysPage;
 
 function readerOf(names: readonly string[], positionOf = (key: Buffer) => ringPositionOf(key, 0, key.length)): Reader {
@@ -58,14 +58,4 @@ test('a full cursor within position 0 is never mistaken for a short one', () => 
   const names = namesOf('key', 5000).sort();
   const read = readerOf(names, () => 0);
   assert.deepEqual(namesIn(scanAll((cursor) => pageOf(read, cursor, 33))), names);
-});
-
-test('a scan that alternates with release 0.5 ends, and skips no key', () => {
-  const names = namesOf('key', 500).sort();
-  const read = readerOf(names);
-  for (const period of [2, 3, 20]) {
-    const pages = scanAll((cursor, n) => (n % period === period - 1 ? read(cursor, 10) : pageOf(read, cursor, 10)));
-    assert.ok(pages.length <= 50 + period);
-    assert.deepEqual([...new Set(namesIn(pages))], names);
-  }
 });

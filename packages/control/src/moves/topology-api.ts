@@ -27,8 +27,6 @@ export interface VoterRecoveryReport {
   /** The members that cannot vote, because they did not reply (`silent`) or their disk is suspect (`doubtful`). */
   readonly silent: readonly string[];
   readonly doubtful: readonly string[];
-  /** Always empty. The field remains only because it is part of the public JSON output. */
-  readonly outdated: readonly string[];
   /** The members that a recovery would appoint to vote on topology changes. Empty unless a recovery is `possible`. */
   readonly newVoters: readonly string[];
 }
@@ -59,7 +57,6 @@ export class TopologyApi {
       voters: namesOf(base, base.voters),
       silent: namesOf(base, silent),
       doubtful: namesOf(base, plan.doubtful),
-      outdated: [],
       newVoters: verdict === 'possible' ? namesOf(base, plan.voters) : [],
     };
   }

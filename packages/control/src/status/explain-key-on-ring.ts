@@ -6,7 +6,7 @@ import type { Dot } from '@torc/base/record/dot';
 import type { TorcRecord } from '@torc/base/record/record';
 import { quorumRequirementsOf, isQuorumMet } from '@torc/cluster/quorum/requirements';
 import { levelText, NAMED_LEVELS, type Level } from '@torc/base/consistency-level';
-import type { PlacedReplica } from '@torc/cluster/topology/topology';
+import { DEFAULT_PLACEMENT_CLASS, type PlacedReplica } from '@torc/cluster/topology/topology';
 import { fetchRecord } from '@torc/ring/peers/fetch-record';
 import type { KeyLocation } from '@torc/ring/membership/ring-view';
 import { confirmPartitionHasLeader } from '@torc/ring/scan/source-check';
@@ -23,13 +23,15 @@ export async function explainKeyOnRing(
 ): Promise<string[]> {
   const { ring } = member;
   const location = ring.locate(bucket, key);
-  if (location === undefined) return [`key: there is no bucket ${bucket}`];
+  if (location === undefined) return [`key: there is no database ${bucket}`];
   const position = ringPositionOf(key, 0, key.length);
   const { partition, placement } = location;
+  const { placementClass } = location.bucket;
+  const ofClass = placementClass === DEFAULT_PLACEMENT_CLASS ? '' : ` of class ${placementClass}`;
   const lines = [
-    `key: bucket ${bucket} (${location.bucket.name}), slot ${slotOf(position)}, position 0x${position.toString(16).padStart(8, '0')}`,
-    `rule: ${location.bucket.conflict}`,
-    `partition: ${partition} of class ${location.bucket.placementClass}, placement ${placement.number}, epoch ${ring.epoch}`,
+    `key: database ${bucket} (${location.bucket.name}), slot ${slotOf(position)}, position 0x${position.toString(16).padStart(8, '0')}`,
+    `conflict rule: ${location.bucket.conflict}`,
+    `partition: ${partition}${ofClass}, replica set version ${placement.number}, topology epoch ${ring.epoch}`,
   ];
   const held = await Promise.all(
     placement.replicas.map((replica) => heldAt(member, location, replica, key, deadlineMs)),
@@ -48,7 +50,7 @@ export async function explainKeyOnRing(
   const read =
     impossible === undefined
       ? ledReadLines(member, location, level, leader, held)
-      : [`read: at ${levelText(level)}: ${impossible.text}`];
+      : [`read at level ${levelText(level)}: ${impossible.text}`];
   return [...lines, ...replicas, ...read, leaderLine];
 }
 
@@ -64,7 +66,7 @@ function ledReadLines(
   held: readonly string[],
 ): string[] {
   const answered = held[placement.replicas.findIndex(({ actor }) => actor === leader)];
-  if (answered === undefined) return [`read: at ${levelText(level)}: no leader is known`];
+  if (answered === undefined) return [`read at level ${levelText(level)}: no leader is known`];
   const agreeing = placement.replicas.filter((_, at) => held[at] === answered).map(({ actor }) => actor);
   const { ring } = member;
   const replicas = placement.replicas
@@ -77,20 +79,20 @@ function ledReadLines(
     return agreeing.length >= demand.disks && demand.beyond.every((quorum) => isQuorumMet(quorum, agreeing));
   });
   const names = agreeing.map((actor) => member.ring.nameOf(actor));
-  return [`read: at ${levelText(level)}: ${answered}`, `homes: ${names.join(', ')}`, `met: ${met.join(', ')}`];
+  return [
+    `read at level ${levelText(level)}: ${answered}`,
+    `replicas that match the leader: ${names.join(', ')}`,
+    `consistency levels met: ${met.join(', ')}`,
+  ];
 }
 
-/**
- * Formats the line that describes one replica. The line uses the words `seat` for a replica and `filling` for
- * rebuilding. These words and the label `homes` are part of the public reply format, and must not change.
- */
 function replicaLine({ ring, peers }: RingMember, replica: PlacedReplica, at: number, held: string): string {
   const { actor, rebuilding } = replica;
   const found = ring.member(actor);
   const isHere = actor === ring.actor;
-  const state = !isHere && peers.isDown(actor) ? 'down' : rebuilding ? 'filling' : 'votes';
+  const state = !isHere && peers.isDown(actor) ? 'down' : rebuilding ? 'rebuilding' : 'up';
   const place = `${found?.id ?? actor}${isHere ? ' (this node)' : ''}, dc ${found?.dc ?? ''}, rack ${found?.rack ?? ''}`;
-  return `seat ${at + 1}: ${place}, ${state}: ${held}`;
+  return `replica ${at + 1}: ${place}, ${state}: ${held}`;
 }
 
 /** Describes one replica's record, or the reason why it could not be read. */

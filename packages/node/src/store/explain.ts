@@ -16,7 +16,7 @@ export function explainKey(engine: Engine, clock: Clock, wallMs: number, key: En
   const trace = new Trace();
   const view = new RecordView();
   const beganMs = clock.monotonicMs();
-  const lines = [`key: bucket ${key.bucket}, slot ${slotOf(key.position)}, position ${hexOf(key.position)}`];
+  const lines = [`key: database ${key.bucket}, slot ${slotOf(key.position)}, position ${hexOf(key.position)}`];
   let [found, isFlushed] = [false, false];
   try {
     found = engine.explain(key, view, trace);
@@ -91,7 +91,7 @@ function recordLines(record: TorcRecord, wallMs: number, pendingBatch: number): 
     return `${at === 0 ? 'winner' : 'sibling'}: dot (${sibling.dot.actor}, ${sibling.dot.stamp}), ${formatSiblingValue(sibling)}${expiry}${fate}`;
   });
   const vector = record.vector.map(({ actor, since, upto }) => `${actor}: ${since}..${upto}`).join(', ');
-  lines.push(`clock: ${vector}`);
+  lines.push(`version vector: ${vector}`);
   lines.push(
     pendingBatch === 0 ? 'durable: yes' : `durable: not before batch ${pendingBatch} is synced to the commit log`,
   );

@@ -21,11 +21,6 @@ const TIMED_ROUNDS = 16;
 export interface GossipStatus {
   readonly health: Health;
   /**
-   * Whether the member takes part in gossip. It is always true, and remains only because it is part of the public JSON
-   * output.
-   */
-  readonly gossips: boolean;
-  /**
    * The names of the members that suspect this member of being down, because they saw its heartbeat counter stop
    * increasing.
    */
@@ -83,7 +78,6 @@ export class GossipHost {
     const entry = this.#gossip.entryOf(actor) ?? initialGossipEntry(actor);
     return {
       health: entry.health,
-      gossips: true,
       accusers: entry.accusers.map((accuser) => ring.nameOf(accuser)).sort(),
       incarnation: entry.incarnation,
       heartbeat: entry.counter,

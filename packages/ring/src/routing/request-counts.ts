@@ -15,10 +15,7 @@ export type RequestRouteMetricLabel = 'here' | 'forwarded' | 'for-peer';
  * The outcome of a request, as a metric label. Once `MAX_ENDS` distinct outcomes have been counted, new rejection codes
  * count as `other`.
  */
-export type RequestOutcomeMetricLabel = 'applied' | 'answered' | 'unknown' | 'other' | RejectionCode | RetiredOutcome;
-
-/** Outcomes that no longer occur. They are kept because their metric labels are public. */
-type RetiredOutcome = 'needs-register' | 'elsewhere';
+export type RequestOutcomeMetricLabel = 'applied' | 'answered' | 'unknown' | 'other' | RejectionCode;
 
 /**
  * Maximum number of distinct request outcomes that get their own counter. The outcomes include rejection codes received

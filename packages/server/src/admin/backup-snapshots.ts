@@ -5,14 +5,12 @@ import { jsonOrErrorReply } from '@torc/commands/admin/ring/json-reply';
 import { SYNTAX_ERROR } from '@torc/commands/args';
 import type { Call } from '@torc/commands/call';
 import { renderError } from '@torc/commands/render';
-import type { RingAccess } from '@torc/commands/ring-access';
 import { copyCallArgsWithSession, forwardToRingPosition } from '@torc/commands/routing/forward';
 import { memberOf } from '@torc/control/member';
 import type { TorcNode } from '@torc/node/node';
 import type { HeldSnapshots } from '@torc/ring/backup/held-snapshots';
 import { mayHaveRunTransactions } from '@torc/ring/backup/transaction-traces';
 import { JointSnapshotError } from '@torc/ring/transactions/joint-snapshot';
-import { runInBackground } from '@torc/storage/background-errors';
 import { EngineKey } from '@torc/storage/key';
 import { backupPartitionName, backupPartitionOf } from '../backup/backup-partition.ts';
 import { HASH_RING_POSITION_COUNT } from '../backup/digest-list.ts';
@@ -106,11 +104,8 @@ export function openPartition(call: ServerCommandCall, read?: ReadShare): void {
   call.reply.value([id, backupPartitionName(share)]);
 }
 
-/** Routes a subcommand by the database and the position in its first two arguments, unless `intercept` answers it. */
-export function atLeader(
-  level: Level,
-  intercept?: (call: ServerCommandCall, host: RingAccess, place: EngineKey) => Promise<Uint8Array> | undefined,
-): Partial<ServerSubcommand> {
+/** Routes a subcommand by the database and the position in its first two arguments. */
+export function atLeader(level: Level): Partial<ServerSubcommand> {
   return {
     isHintable: false,
     isForwarded: () => true,
@@ -119,11 +114,7 @@ export function atLeader(
       const [place] = placeKeys(call);
       if (place === undefined)
         return forwarder.sink.settle(renderError(BAD_POSITION), 0, copyCallArgsWithSession(call));
-      const answer = intercept?.(call as ServerCommandCall, ringHost, place);
-      if (answer === undefined) return forwardToRingPosition(call, ringHost, forwarder, place, level);
-      const caller = copyCallArgsWithSession(call);
-      const settled = answer.then((bytes) => forwarder.sink.settle((reply) => reply.raw(bytes), 0, caller));
-      void runInBackground(call.server.clock, settled);
+      forwardToRingPosition(call, ringHost, forwarder, place, level);
     },
   };
 }

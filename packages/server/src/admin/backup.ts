@@ -71,7 +71,7 @@ export const torcBackupCommand: ServerContainerCommand = {
       syntax: POSITION_SYNTAX,
       // At `strict`, the reply waits until a majority has acknowledged an append that follows the snapshot. The
       // snapshot then has every committed write, and none that a later leader could roll back.
-      ...atLeader('strict', (call, host, place) => call.server.backups.legacy.open(call.session, host, place)),
+      ...atLeader('strict'),
       run: (call) => openPartition(call),
     },
     digests: {
@@ -102,7 +102,6 @@ export const torcBackupCommand: ServerContainerCommand = {
         const id = call.integer(2) ?? 0;
         if (!Number.isSafeInteger(id) || id < 1) return call.reply.error('ERR the store id must be a positive integer');
         requireCluster(call, 3);
-        call.server.backups.legacy.begin(call.session);
         if (call.node.engine.state(STATE_STORE_ID) === 0) setState(call, STATE_STORE_ID, id);
         call.reply.ok();
       },

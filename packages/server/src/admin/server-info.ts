@@ -8,7 +8,6 @@ import type { Call } from '@torc/commands/call';
 import type { CommandTable } from '@torc/commands/table/command-table';
 import type { ContainerCommandRow, CommandTableRow, Subcommand } from '@torc/commands/table/row';
 import type { Users } from '../acl/users.ts';
-import type { LegacyBackups } from '../backup/legacy-backups.ts';
 import type { OpenSnapshots } from '../backup/open-snapshots.ts';
 import type { CollectionsBeingRestored } from '../backup/collections-being-restored.ts';
 import type { CheckpointSaver } from '../directory/checkpoint-saver.ts';
@@ -32,7 +31,6 @@ export interface ServerInfo extends AdminCommandServices {
   readonly backups: {
     readonly snapshots: OpenSnapshots;
     readonly builds: CollectionsBeingRestored;
-    readonly legacy: LegacyBackups;
   };
   /** Adds and removes members. Absent on an embedded node. */
   changes?: MembershipChangeHandler;

@@ -23,14 +23,10 @@ const SPARE_BATCHES = 8;
 export const TRY_AGAIN_ERROR_CODE = 'TRYAGAIN';
 
 /**
- * The reply to a request for the snapshot of a single partition, if that could have half of a command. The client of
- * release 0.4 compares the whole text.
+ * The reply to a request for the snapshot of a single partition, if that could have half of a command. The reply of
+ * release 0.6 only begins with this text.
  */
-export const NEEDS_JOINT_SNAPSHOT_ERROR =
-  'ERR this ring runs commands across slots, which an older torc backup could split: use release 0.4 or later';
-
-export const LEGACY_BACKUP_INTERRUPTED_ERROR =
-  'ERR the backup lost its connection or its snapshot, and an older torc backup cannot resume on a ring with topology format 8: run it again, or use release 0.4 or later';
+export const NEEDS_JOINT_SNAPSHOT_ERROR = 'ERR this ring runs commands across slots';
 
 export const SNAPSHOT_GONE_ERROR = 'TRYAGAIN the snapshot has expired, or its partition has moved';
 

@@ -289,11 +289,6 @@ export const EVENTS = {
       untold: 'repeats suppressed since this event was last logged',
     },
   },
-  'leaders-differ': {
-    level: 'error',
-    text: 'a member runs an incompatible release without leader-based replication: stop all nodes of the ring, then start them all with this release',
-    fields: { peer: 'member name', untold: 'repeats suppressed since this event was last logged' },
-  },
   'peer-lost': {
     level: 'warn',
     text: 'peer is unreachable: it has not responded for a second, or refuses connections',

@@ -19,7 +19,6 @@ export function peerRefusalLogger(
       const protocol = protocolOf(features);
       const problem = incompatibilityText({ name: node, protocol }, { name: 'this node', protocol: PROTOCOL });
       log.emit('release-refused', { peer: node, problem, untold });
-      if (protocol === 0) log.emit('leaders-differ', { peer: node, untold });
     });
   };
 }

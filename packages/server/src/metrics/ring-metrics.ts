@@ -17,12 +17,7 @@ const VERDICTS = ['equal', 'differs', 'unknown'] as const;
 const EXCHANGE_ENDS: readonly string[] = ['equal', 'complete', 'aborted'];
 
 /** The failure outcomes of requests. Their counters are exported with value 0 even before they first occur. */
-const FAILURES = [
-  ...(Object.keys(ERROR_PREFIX_BY_REJECTION_CODE) as RequestOutcomeMetricLabel[]),
-  'needs-register',
-  'elsewhere',
-  'other',
-] as const;
+const FAILURES = [...(Object.keys(ERROR_PREFIX_BY_REJECTION_CODE) as RequestOutcomeMetricLabel[]), 'other'] as const;
 const ENDS: Readonly<Record<ReadOrWrite, readonly RequestOutcomeMetricLabel[]>> = {
   read: ['answered', ...FAILURES],
   write: ['applied', 'unknown', ...FAILURES],

@@ -22,7 +22,6 @@ import { ACL_COMMAND_CATALOG, COMMANDS, SENTINEL_PORT_COMMANDS } from '../admin/
 import { initialServerCounters, type ServerInfo } from '../admin/server-info.ts';
 import { DiskSpaceMeter } from '../directory/disk-space-meter.ts';
 import { fullDiskAdvice } from '../health/disk-space-text.ts';
-import { LegacyBackups } from '../backup/legacy-backups.ts';
 import { OpenSnapshots } from '../backup/open-snapshots.ts';
 import { CollectionsBeingRestored } from '../backup/collections-being-restored.ts';
 import { CheckpointSaver } from '../directory/checkpoint-saver.ts';
@@ -120,7 +119,6 @@ function backupsOf(node: ServerInfo['node'], clock: ServerInfo['clock']): Server
   return {
     snapshots: new OpenSnapshots(node, clock),
     builds: new CollectionsBeingRestored(node, clock),
-    legacy: new LegacyBackups(node, clock),
   };
 }
 

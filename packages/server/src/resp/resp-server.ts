@@ -171,7 +171,6 @@ export class RespServer implements CommitLogBatchListener, ConnectionHostServer 
     this.#connections.delete(connection.session.id);
     this.scheduler.forget(connection);
     this.info.monitors.remove(connection.session);
-    this.info.backups.legacy.end(connection.session);
   }
 
   onEvicted(connection: ConnectionAsSeenByServer, why: ClientEviction['why'], heldBytes: number): void {

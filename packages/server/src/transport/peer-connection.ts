@@ -406,7 +406,6 @@ function reasonOf(bye: ByeReason | undefined): CloseReason {
     case 'refused':
     case 'incompatible':
       return bye;
-    case 'leaders-differ':
     case 'another-cluster':
     case 'same-name':
     case 'another-node':

@@ -8,7 +8,7 @@ type Member = Parameters<typeof downMemberProblem>[0];
 function memberOf(gossip: object | undefined): Member {
   return {
     node: 'n2',
-    gossip: gossip && { gossips: true, accusers: ['n1', 'n3'], silentMs: 185_000, ...gossip },
+    gossip: gossip && { accusers: ['n1', 'n3'], silentMs: 185_000, ...gossip },
   } as unknown as Member;
 }
 

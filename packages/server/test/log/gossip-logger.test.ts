@@ -8,7 +8,7 @@ test('gossip logs member-down, member-alive and a refuted failure report once ea
   const lines: unknown[] = [];
   const watch = new GossipLogger({ emit: (event, fields) => void lines.push([event, fields]) });
   for (const [at, health] of ['alive', 'suspect', 'down', 'down', 'alive', 'alive'].entries()) {
-    const gossip = { health, gossips: true, accusers: ['n1', 'n3'], silentMs: 4000 };
+    const gossip = { health, accusers: ['n1', 'n3'], silentMs: 4000 };
     const figures = { gossip: { denials: at < 4 ? 0 : 1 }, members: [{ actor: 2, node: 'n2', gossip }] };
     watch.poll(figures as unknown as RingStats, 1000 * at);
   }

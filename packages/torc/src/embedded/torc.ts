@@ -222,7 +222,7 @@ function settingOf({ salvage = false, memoryBytes, memtableBytes, keyIndex = 'au
   readonly engine: NonNullable<NodeRuntimeOptions['engine']>;
 } {
   for (const [name, bytes] of Object.entries<unknown>({ memoryBytes, memtableBytes }))
-    if (Number.isNaN(Number(bytes ?? 0))) throw invalidOption(name, 'a number of bytes');
+    if (!(Number(bytes ?? 1) > 0)) throw invalidOption(name, 'a number of bytes above 0');
   const isDatabase = (db: unknown): boolean => DEFAULT_BUCKETS.some((bucket) => bucket.db === db);
   if (Array.isArray(keyIndex) ? !keyIndex.every(isDatabase) : keyIndex !== 'auto' && keyIndex !== 'none')
     throw invalidOption('keyIndex', "'auto', 'none' or an array of database numbers");

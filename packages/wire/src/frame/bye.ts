@@ -14,13 +14,13 @@ const REASONS = [
   'another-node',
   /** The sender does not support the handshake's protocol version. */
   'unknown-version',
-  /** No longer sent. Releases 0.1 to 0.5 sent it to release 0.0, and take it to mean that the sender runs 0.0. */
-  'leaders-differ',
+  /** A retired number. */
+  undefined,
   /** The protocol numbers are too far apart. Releases up to 0.5 take it for a broken connection. */
   'incompatible',
 ] as const;
 
-export type ByeReason = (typeof REASONS)[number];
+export type ByeReason = NonNullable<(typeof REASONS)[number]>;
 
 export function encodeBye(reason: ByeReason): Uint8Array {
   const place = REASONS.indexOf(reason);

@@ -80,12 +80,12 @@ test('every BYE reason round-trips as one byte, and an unknown reason decodes to
     'same-name',
     'another-node',
     'unknown-version',
-    'leaders-differ',
     'incompatible',
   ] as const) {
     assert.equal(decodeBye(encodeBye(reason), 0, 1), reason);
   }
   assert.equal(decodeBye(Uint8Array.of(0), 0, 1), undefined);
+  assert.deepEqual(encodeBye('incompatible'), Uint8Array.of(8));
   assert.equal(decodeBye(Uint8Array.of(9), 0, 1), undefined);
   assert.equal(decodeBye(Uint8Array.of(1), 0, 0), undefined);
 });

@@ -1,4 +1,4 @@
-/** Reads the replicas of a key from the reply of TORC.EXPLAIN, whose lines are a stable interface. */
+/** Reads the replicas of a key from the reply of TORC.EXPLAIN, which runs on this node. */
 import type { DatabaseAndKey, KeyReplicas, Replica } from '@torc/dashboard/model';
 import { ErrorReply } from '@torc/wire/resp/reply';
 import { parseOptionallyQuotedBytes } from '../../bytes-text.ts';
@@ -26,7 +26,7 @@ export async function readKeyReplicas(caller: RequestCommandRunner, name: Databa
 export function parseKeyReplicas(lines: readonly string[]): Omit<KeyReplicas, 'isMissing'> {
   const find = (pattern: RegExp): string[] => lines.flatMap((line) => pattern.exec(line)?.slice(1) ?? []);
   const [slot, position] = find(/^key: .*, slot (\d+), position (0x[\da-f]+)$/);
-  const [partition, placementClass] = find(/^partition: (\d+) of class ([^,]+),/);
+  const [partition, placementClass] = find(/^partition: (\d+)(?: of class ([^,]+))?,/);
   return {
     slot: Number(slot),
     position: Number(position) / 2 ** 32,
@@ -42,7 +42,7 @@ function onlyReplica(versions: readonly string[]): Replica {
 function ringReplicas(lines: readonly string[]): Replica[] {
   const leader = lines.flatMap((line) => /^leader: ([^\s,]+)(?:,|$)/.exec(line)?.[1] ?? [])[0];
   const replicas = lines.flatMap((line) => {
-    const [, node, held = ''] = /^seat \d+: ([^\s,]+).*?, (?:votes|filling|down): (.*)$/.exec(line) ?? [];
+    const [, node, held = ''] = /^replica \d+: ([^\s,]+).*?, (?:up|rebuilding|down): (.*)$/.exec(line) ?? [];
     return node === undefined ? [] : [{ node, held, isKnown: !/^(did not answer|cannot be read)/.test(held) }];
   });
   const leading = replicas.find(({ node, isKnown }) => node === leader && isKnown);

@@ -20,11 +20,11 @@ test('the display text of any key has no control characters, and parses back to 
 
 test("a key's replica is shown as matching or differing from the leader only if both nodes answered", () => {
   const lines = [
-    'key: bucket 0 (db0), slot 4096, position 0x40000000',
-    'partition: 64 of class default, placement 1, epoch 3',
-    'seat 1: n2, dc dc1, rack rack1, votes: n2:7 5 bytes',
-    'seat 2: n1 (this node), dc dc1, rack rack1, filling: no record',
-    'seat 3: n3, dc dc1, rack rack1, down: did not answer (unreachable)',
+    'key: database 0 (db0), slot 4096, position 0x40000000',
+    'partition: 64, replica set version 1, topology epoch 3',
+    'replica 1: n2, dc dc1, rack rack1, up: n2:7 5 bytes',
+    'replica 2: n1 (this node), dc dc1, rack rack1, rebuilding: no record',
+    'replica 3: n3, dc dc1, rack rack1, down: did not answer (unreachable)',
   ];
   assert.deepEqual(parseKeyReplicas([...lines, 'leader: n2, term 1.1']), {
     slot: 4096,
