@@ -27,10 +27,9 @@ export async function fetchNodeStatus({ host, port, credentials }: NodeEndpoint)
   if (reply instanceof Uint8Array) {
     const answeredMs = Date.now();
     const status = JSON.parse(Buffer.from(reply).toString('utf8')) as NodeStatus;
-    const { timeMs: remoteMs } = status;
-    return remoteMs === undefined
-      ? status
-      : { ...status, clock: estimateClockOffset({ askedMs, answeredMs, remoteMs }) };
+    if (/^0\.[0-5]\./.test(status.version))
+      throw new AskError(`${address} runs Torc ${status.version}, which is too old`, 'use the torc of that release');
+    return { ...status, clock: estimateClockOffset({ askedMs, answeredMs, remoteMs: status.timeMs }) };
   }
   if (reply instanceof ErrorReply && reply.text.startsWith('ERR unknown command')) {
     throw new AskError(`${address} is not a Torc node: it does not support TORC.STATUS`);

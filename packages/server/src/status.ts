@@ -36,9 +36,9 @@ export interface EngineStatus {
   readonly memoryBytes: number;
   readonly memtableUsedBytes: number;
   readonly syncP99Ms: number;
-  /** The age of the unfinished log sync, or 0. Older releases omit it. */
-  readonly pendingSyncMs?: number;
-  /** Present if the disk has been slow in the last minute. Older releases omit it. */
+  /** The age of the unfinished log sync, or 0. */
+  readonly pendingSyncMs: number;
+  /** Present if the disk has been slow in the last minute. */
   readonly slowSyncs?: SlowSyncs;
   readonly readP99Ms: number;
   readonly damagedRanges: number;
@@ -57,34 +57,34 @@ export interface NodeStatus {
   readonly statusVersion: number;
   readonly version: string;
   readonly processId: number;
-  /** Equal for the running nodes of one machine. Embedded nodes and older releases omit it. */
+  /** Equal for the running nodes of one machine. Embedded nodes omit it. */
   readonly machineId?: string;
   readonly boot: number;
   readonly uptimeSeconds: number;
   readonly connections: number;
   readonly residentBytes: number;
-  /** Disk space used by the data directory, including the log. Older releases omit it. */
-  readonly diskBytes?: number;
-  /** Release 0.5 and earlier omit these three. */
-  readonly space?: DiskSpace;
-  readonly saves?: SaveStatus;
+  /** Disk space used by the data directory, including the log. */
+  readonly diskBytes: number;
+  /** What takes the space of the data directory's disk. */
+  readonly space: DiskSpace;
+  readonly saves: SaveStatus;
   /** The values of the flags that should be equal on all members, by the name of the flag. Only in a ring. */
   readonly flags?: Readonly<Record<string, string>>;
   /** Present while `torc backup restore` runs, and after its interruption. */
   readonly unfinishedRestore?: UnfinishedRestore;
   /** Present once such a restore has ended. */
   readonly finishedRestore?: RestoreProgress;
-  /** The limit on a value or element. Older releases omit it. */
-  readonly maxValueBytes?: number;
+  /** The limit on a value or element. */
+  readonly maxValueBytes: number;
   readonly engine: EngineStatus;
-  /** The time of the clock used for expiry, in ms since 1970. Older releases omit it. */
-  readonly timeMs?: number;
+  /** The time of the clock used for expiry, in ms since 1970. */
+  readonly timeMs: number;
   /** How far the expiry clock is ahead of the system clock, after the system clock was set back. */
   readonly clockAheadMs?: number;
   /** The latest command of this node's clients that got CROSSSLOT, if any. */
   readonly crossSlotError?: { readonly command: string; readonly ageMs: number };
-  /** The number of waiting commands, for each reason that has any. Older releases omit it. */
-  readonly waiting?: Readonly<Record<string, number>>;
+  /** The number of waiting commands, for each reason that has any. */
+  readonly waiting: Readonly<Record<string, number>>;
   readonly tls?: CertificateDaysLeft;
   /** Member addresses by name. Only in a ring. */
   readonly places?: Readonly<Record<string, MemberAddress>>;

@@ -33,7 +33,7 @@ test('a ring of 0.5 is not disturbed by a joiner or a member of this release, wh
   await skipping.upgrade();
   await skipping.waitForOutput(refusalOf('n[12]', 'this node'));
   await until('the status names both members', 60_000, async () =>
-    refusalOf('n1 and n2', 'n3').test((await ring.run('torc status', 1)).text),
+    refusalOf('n1 and n2', 'n3').test((await ring.place.sh('torc status', skipping.port)).text),
   );
   await assert.rejects(run(skipping, ['SET', 'refused', 'value']), refusalOf('n1, n2', 'n3'));
   await ring.waitForNodesUp(1, 2);
@@ -44,7 +44,8 @@ test('a ring of 0.5 is not disturbed by a joiner or a member of this release, wh
   await waitUntilReplicasCaughtUp(ring.nodes);
   assert.equal(await run(skipping, ['TORC.LEVEL', 'READ', 'one'], ['LLEN', 'list']), 2);
   assert.equal(await run(skipping, ['EXISTS', 'refused']), 0);
-  await ring.run('torc verify');
+  assert.match((await ring.run('torc verify', 2)).err, /runs Torc 0\.\d\.0, which is too old/);
+  await ring.run(`"${process.execPath}" --conditions=torc-src "${checkout}/packages/cli/src/main.ts" verify`);
 });
 
 test('a node of release 0.5 can neither be added nor join', OPTIONS, async () => {

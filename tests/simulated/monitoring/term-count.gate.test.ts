@@ -14,7 +14,7 @@ test('a status counts a term as soon as it counts the partition as led', async (
   const uncountedTerms = new Set<number>();
   handlers.deliver = (from, message) => {
     const isDelivered = deliver(from, message);
-    const { leads = 0, terms = 0 } = ringStatus(member).leaders ?? {};
+    const { leads, terms } = ringStatus(member).leaders;
     if (leads > 0) uncountedTerms.add(leads - terms);
     return isDelivered;
   };

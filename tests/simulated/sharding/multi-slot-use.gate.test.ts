@@ -30,7 +30,7 @@ test('a recorded cross-slot command has truncated, escaped keys and no values, a
 });
 
 function listed({ node }: RespWorld): string[] {
-  const { commands = [] } = node.uses.of(0);
+  const { commands } = node.uses.of(0);
   return commands.map(({ effect, count, command, keyPrefixes }) => [effect, count, command, ...keyPrefixes].join(' '));
 }
 

@@ -91,18 +91,18 @@ export class ProcessRing implements AsyncDisposable {
   async #disruptions(): Promise<Disruptions> {
     const all = [...(await this.#statuses()), ...this.#killed.map(({ status }) => status)];
     return {
-      elections: sum(all.flatMap(({ leaders }) => Object.values(leaders?.elections ?? {}))),
-      leaderless: sum(all.map(({ leaders }) => leaders?.sloppyCommands)),
+      elections: sum(all.flatMap(({ leaders }) => Object.values(leaders.elections))),
+      leaderless: sum(all.map(({ leaders }) => leaders.sloppyCommands)),
     };
   }
 
   async #leftovers(): Promise<Record<string, number>> {
     const all = await this.#statuses();
     return {
-      hints: sum(all.map(({ leaders }) => leaders?.hints)),
+      hints: sum(all.map(({ leaders }) => leaders.hints)),
       locks: sum(all.flatMap(({ crossSlot }) => [crossSlot?.locks, crossSlot?.intents])),
       'commands across slots': sum(all.flatMap(({ crossSlot }) => [crossSlot?.running, crossSlot?.waiting])),
-      'waiting commands': sum(all.flatMap(({ waiting = {} }) => Object.values(waiting))),
+      'waiting commands': sum(all.flatMap(({ waiting }) => Object.values(waiting))),
     };
   }
 
@@ -119,6 +119,6 @@ function sum(counts: readonly (number | undefined)[]): number {
 async function statusOf({ port }: ServerProcess): Promise<MemberStatus> {
   const client = new Redis({ host: '127.0.0.1', port, enableReadyCheck: false, disableClientInfo: true });
   const text = await client.call('TORC.STATUS').finally(() => client.disconnect());
-  const { ring, waiting = {} } = JSON.parse(text as string) as NodeStatus;
+  const { ring, waiting } = JSON.parse(text as string) as NodeStatus;
   return { ...(ring as RingStatus), waiting };
 }

@@ -71,5 +71,5 @@ async function askHeat(endpoint: NodeEndpoint): Promise<HotSpotReport> {
 function classesOf(view: ClusterView): PartitionLeaders[] {
   const { classes, members } = mergePartitionLeaderReports(view);
   const names = new Map(members.map(({ actor, node }) => [actor, node]));
-  return classes.map(({ name, leaders = [] }) => ({ name, leaders: leaders.map((actor) => names.get(actor)) }));
+  return classes.map(({ name, leaders }) => ({ name, leaders: leaders.map((actor) => names.get(actor)) }));
 }

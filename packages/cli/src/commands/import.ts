@@ -170,7 +170,7 @@ async function sourceAt(
 /** Returns `undefined` if a dry run cannot reach the target. */
 async function valueLimitOf(flags: ImportFlags): Promise<number | undefined> {
   try {
-    return (await fetchNodeStatus(flags)).maxValueBytes ?? DEFAULT_MAX_VALUE_BYTES;
+    return (await fetchNodeStatus(flags)).maxValueBytes;
   } catch (error) {
     if (!(error instanceof AskError) || !flags.dryRun || flags.verify) throw error;
     process.stderr.write(`note: ${error.message}, so the dry run assumes the default limits\n`);

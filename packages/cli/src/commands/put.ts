@@ -53,7 +53,7 @@ async function put(name: string, given: string | undefined, flags: PutFlags): Pr
     const key = parseKeyArgument(name, flags);
     const value = given === undefined || given === '-' ? await standardInput() : textValue(given);
     const { homes, dot } = await store.put(key, value, putOptions(flags));
-    if (flags.json) printJson({ key: toJsonBytes(key), ...(dot === '' ? {} : { dot, homes }) });
+    if (flags.json) printJson({ key: toJsonBytes(key), dot, homes });
     else process.stdout.write(homes.length === 0 ? 'stored\n' : `stored on ${homes.join(', ')}\n`);
     return 0;
   });

@@ -46,7 +46,7 @@ async function ring({ host, port, credentials, json }: NodeConnectionFlags): Pro
   }
   // Query all members to learn every partition's leader. One member knows the leaders only of the partitions that it
   // replicates.
-  const view = seen.leaders === undefined ? undefined : await fetchClusterView(asked, credentials);
+  const view = await fetchClusterView(asked, credentials);
   const found = view === undefined ? seen : mergePartitionLeaderReports(view);
   if (json) printJson({ ring: found, places, balance: Object.fromEntries(replicaBalanceOf(found)) });
   else process.stdout.write(ringText(found));

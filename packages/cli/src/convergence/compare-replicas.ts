@@ -83,7 +83,7 @@ function byLeader(
 ): ReadonlyMap<string, readonly PartitionComparison[]> {
   const { classes, members } = mergePartitionLeaderReports(view);
   return groupBy([...results], ({ placementClass, partition }) => {
-    const leader = classes.find(({ name }) => name === placementClass)?.leaders?.[partition];
+    const leader = classes.find(({ name }) => name === placementClass)?.leaders[partition];
     const node = members.find(({ actor }) => actor === leader)?.node ?? '';
     return view.answers.get(node) instanceof AskError ? '' : node;
   });

@@ -17,7 +17,7 @@ export interface CliOutputAndExitCode {
  */
 export function formatReadResult(
   key: Uint8Array,
-  { values, context }: Reading,
+  { values, context }: Omit<Reading, 'met'>,
   live: number,
   isTerminal: boolean,
 ): CliOutputAndExitCode {

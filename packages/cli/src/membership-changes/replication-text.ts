@@ -12,7 +12,7 @@ export function replicationStatusText(status: ReplicationStatus): string {
   const outages = domainOutages(failureDomains, () => true).map(
     ({ name, members }) => `${name} is unreachable from this node (${members.join(', ')}): see torc status`,
   );
-  const risks = failureDomains === undefined ? [] : majorityRiskWarnings(failureDomains);
+  const risks = majorityRiskWarnings(failureDomains);
   const lines = [
     `Replication factor: ${factor}. Each key has ${count}.`,
     ...toleranceLines(status),
@@ -38,7 +38,7 @@ export function replicationPlanLines({ replication, isFullyReplicated }: ChangeP
 }
 
 function toleranceLines({ survives, failureDomains: now }: ReplicationStatus): string[] {
-  if (now === undefined || now.unavailableReplicas === 0) return [`A majority survives ${failuresText(survives)}.`];
+  if (now.unavailableReplicas === 0) return [`A majority survives ${failuresText(survives)}.`];
   const cause = now.down.length === 0 ? 'being rebuilt' : `down: ${now.down.join(', ')}`;
   return [
     `Unavailable: ${countWithNounText(now.unavailableReplicas, 'replica')} (${cause}).`,

@@ -7,7 +7,7 @@ import type { ClusterView, ReportedRingStatus } from '@torc/server/health/cluste
 import { durationText } from '@torc/base/quantity-text';
 import { countWithNounText, numericCell, renderTable, sizeCell } from '../table.ts';
 
-type Waiting = NonNullable<ReportedRingStatus['hints']>[number];
+type Waiting = ReportedRingStatus['hints'][number];
 
 export interface HintList {
   readonly hints: readonly (Waiting & { readonly holder: string })[];
@@ -19,9 +19,9 @@ export function hintListOf({ ring, answers }: ClusterView): HintList {
   const lists = ring.members.map(({ node: holder, gossip }): HintList => {
     const answer = answers.get(holder);
     const own = answer instanceof AskError ? undefined : answer?.ring;
-    if (own?.hints !== undefined) return { hints: own.hints.map((waiting) => ({ holder, ...waiting })), unknown: [] };
-    const why = answer instanceof AskError ? answer.message : 'it runs an older release that cannot list hints';
-    return { hints: [], unknown: [{ holder, why, lastCount: own?.leaders?.hints ?? gossip?.facts?.hints ?? null }] };
+    if (own !== undefined) return { hints: own.hints.map((waiting) => ({ holder, ...waiting })), unknown: [] };
+    const why = answer instanceof AskError ? answer.message : 'it is not a member of a ring';
+    return { hints: [], unknown: [{ holder, why, lastCount: gossip.facts?.hints ?? null }] };
   });
   return { hints: lists.flatMap(({ hints }) => hints), unknown: lists.flatMap(({ unknown }) => unknown) };
 }

@@ -8,7 +8,6 @@ import { colourText } from '../terminal.ts';
  * progress.
  */
 export function replicaMovesText({ members, moves }: Pick<ReportedRingStatus, 'members' | 'moves'>): string {
-  if (moves === undefined) return '';
   const displaced = Object.entries(moves.displaced).map(([name, count]) => {
     const isUp = members.some((member) => member.node === name && member.isUp);
     const until = isUp

@@ -1,7 +1,6 @@
 /**
  * Draws the ring as a circle of letters, clockwise from the top. Each member has a letter, and each point shows the
- * first member listed for the partition at that position. Lower case means that the replica is rebuilding or its node
- * is down.
+ * leader of the partition at that position. Lower case means that the leader is down, and a dot that none is known.
  */
 import type { ReportedRingStatus } from '@torc/server/health/cluster-view';
 
@@ -17,11 +16,7 @@ export function legendLettersByMemberId({ members }: ReportedRingStatus): Readon
 }
 
 /** Returns the lines of the picture, without trailing spaces. `within` is printed in the centre. */
-export function drawRing(
-  ring: ReportedRingStatus,
-  actors: readonly (readonly number[])[],
-  within: readonly string[],
-): string[] {
+export function drawRing(ring: ReportedRingStatus, leaders: readonly number[], within: readonly string[]): string[] {
   const grid = Array.from({ length: RADIUS_ROWS * 2 + 1 }, () => Array<string>(RADIUS_COLUMNS * 2 + 1).fill(' '));
   const letters = legendLettersByMemberId(ring);
   const down = new Set(ring.members.filter(({ isUp }) => !isUp).map(({ actor }) => actor));
@@ -29,8 +24,9 @@ export function drawRing(
     const angle = (point / POINTS) * 2 * Math.PI;
     const row = RADIUS_ROWS - Math.round(Math.cos(angle) * RADIUS_ROWS);
     const column = RADIUS_COLUMNS + Math.round(Math.sin(angle) * RADIUS_COLUMNS);
-    const first = actors[Math.floor((point * actors.length) / POINTS)]?.[0];
-    (grid[row] as string[])[column] = letterOf(first, letters, down);
+    const leader = leaders[Math.floor((point * leaders.length) / POINTS)] ?? 0;
+    const letter = leader === 0 ? '.' : (letters.get(leader) ?? '?');
+    (grid[row] as string[])[column] = down.has(leader) ? letter.toLowerCase() : letter;
   }
   const top = RADIUS_ROWS - Math.floor(within.length / 2);
   for (const [at, line] of within.entries()) {
@@ -38,15 +34,4 @@ export function drawRing(
     grid[top + at]?.splice(left, line.length, ...line.split(''));
   }
   return grid.map((row) => row.join('').trimEnd());
-}
-
-function letterOf(
-  replica: number | undefined,
-  letters: ReadonlyMap<number, string>,
-  down: ReadonlySet<number>,
-): string {
-  if (replica === undefined) return '.';
-  const actor = Math.abs(replica);
-  const letter = letters.get(actor) ?? '?';
-  return replica < 0 || down.has(actor) ? letter.toLowerCase() : letter;
 }

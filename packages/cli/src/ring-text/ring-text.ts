@@ -14,8 +14,7 @@ const BAR = 24;
 export function ringText(ring: ReportedRingStatus): string {
   const letters = legendLettersByMemberId(ring);
   const balances = replicaBalanceOf(ring);
-  const hasLeaders = ring.classes.some(({ leaders }) => leaders !== undefined);
-  const leads = ring.classes.flatMap(({ leaders }) => leaders ?? []);
+  const leads = ring.classes.flatMap(({ leaders }) => leaders);
   const members = [...ring.members].sort((a, b) => (placeOf(a) < placeOf(b) ? -1 : 1));
   const rows = members.map((member) => {
     const { actor, node, dc, rack, host, weight, seats, fillingSeats, isUp } = member;
@@ -31,7 +30,7 @@ export function ringText(ring: ReportedRingStatus): string {
       REPLICAS: seats,
       SHARE: numericCell(`${((seats / Math.max(1, allReplicas(ring))) * 100).toFixed(1)} %`),
       BALANCE: `${'#'.repeat(Math.min(BAR, Math.round((balance * BAR) / 2)))} ${(balance * 100).toFixed(0)} %`,
-      LEADS: hasLeaders ? leads.filter((leader) => leader === actor).length : numericCell('-'),
+      LEADS: leads.filter((leader) => leader === actor).length,
       REBUILDING: fillingSeats,
     };
   });
@@ -40,8 +39,7 @@ export function ringText(ring: ReportedRingStatus): string {
   const pictures = sharded.map(({ name, copies, leaders, seats }) => {
     const title = sharded.length > 1 ? [name] : [];
     const within = [...title, `${seats.length} partitions`, `${copies} copies`, `topology epoch ${ring.epoch}`];
-    const shown = leaders?.map((actor) => (actor === 0 ? [] : [actor])) ?? seats;
-    return `${drawRing(ring, shown, within).join('\n')}\n\n`;
+    return `${drawRing(ring, leaders, within).join('\n')}\n\n`;
   });
   const hosts = new Set(ring.members.map(({ host }) => host)).size;
   const copies = Math.max(...ring.classes.map((placed) => placed.copies));
@@ -53,9 +51,7 @@ export function ringText(ring: ReportedRingStatus): string {
       : [];
   return [
     ...pictures,
-    hasLeaders
-      ? 'Letters show the leader of each partition, clockwise from the top. Lower case: node down. Dot: no known leader.\n\n'
-      : `Letters show the first replica of each partition, clockwise from the top. Lower case: down or rebuilding.\n\n`,
+    'Letters show the leader of each partition, clockwise from the top. Lower case: node down. Dot: no known leader.\n\n',
     renderTable(rows),
     `\nLEADS: partitions that the node leads. BALANCE: replicas held, as a percentage of its fair share by weight.\n`,
     ...warnings.map((text) => `${colourText('yellow', 'note:')} ${text}\n`),

@@ -37,16 +37,16 @@ export function statusText(view: ClusterView): string {
       ADDRESS: place && endpointText({ host: place.host, port: place.respPort }),
       LOCATION: [dc, rack, ...(host === node ? [] : [host])].join('/'),
       REPLICAS: seats,
-      LEADS: own?.ring?.leaders?.leads,
+      LEADS: own?.ring?.leaders.leads,
       REBUILDING: fillingSeats,
       ...(replicationBacklogOf(view).behind > 0 && { BEHIND: lagText(node, view) }),
       KEYS: own && numericCell(own.engine.keys.toLocaleString('en')),
-      DISK: sizeCell(own?.diskBytes ?? own?.engine.tableBytes),
+      DISK: sizeCell(own?.diskBytes),
       MEMORY: sizeCell(own?.residentBytes),
       'SYNC P99': own && numericCell(own.engine.syncP99Ms === 0 ? '-' : `${own.engine.syncP99Ms.toFixed(2)} ms`),
       ...(hasTls && { CERTIFICATE: own && certificateExpiryText(own) }),
       UPTIME: own && durationText(own.uptimeSeconds),
-      GOSSIP: gossip?.health,
+      GOSSIP: gossip.health,
     };
   });
   const problems = ringProblems(view);
@@ -56,7 +56,7 @@ export function statusText(view: ClusterView): string {
 }
 
 export function standaloneStatusText(status: NodeStatus): string {
-  const { version, engine, uptimeSeconds, connections, diskBytes = engine.tableBytes } = status;
+  const { version, engine, uptimeSeconds, connections, diskBytes } = status;
   const facts = [
     `standalone node, Torc ${version}, up ${durationText(uptimeSeconds)}`,
     `${countWithNounText(engine.keys, 'key')}, ${sizeText(diskBytes)} on disk, ${countWithNounText(engine.tables, 'table')}, ${countWithNounText(connections, 'connection')}`,
@@ -69,7 +69,7 @@ export function standaloneStatusText(status: NodeStatus): string {
 
 function spaceLine(answers: ClusterView['answers']): string {
   const summary = spaceSummaryText(
-    [...answers.values()].flatMap((one) => (one instanceof AskError ? [] : (one.space ?? []))),
+    [...answers.values()].flatMap((one) => (one instanceof AskError ? [] : [one.space])),
   );
   return summary === '' ? '' : `disk space${answers.size > 1 ? ' of all members' : ''}: ${summary}\n`;
 }
@@ -127,7 +127,7 @@ function placementNotes(view: ClusterView): string {
 }
 
 function rebalanceNotes({ moves }: ReportedRingStatus): string[] {
-  if (moves?.excessiveFollowers === undefined) return [];
+  if (moves.excessiveFollowers === undefined) return [];
   return [
     `a leader replicates to ${moves.excessiveFollowers.toFixed(1)} members on average: torc rebalance reduces that, which makes writes to sharded databases cheaper`,
   ];

@@ -23,7 +23,7 @@ function storeOf(before: (request: number, values: Map<string, Buffer>) => Promi
     async read(key) {
       await before((requests += 1), values);
       const value = values.get(nameOf(key));
-      return { values: value === undefined ? [] : [value], context: Context.EMPTY };
+      return { values: value === undefined ? [] : [value], context: Context.EMPTY, met: 'linearizable' };
     },
     async write(key, value) {
       await before((requests += 1), values);

@@ -18,7 +18,6 @@ test("torc hints lists each member's hints, or its last reported count if it can
   const view = viewOf({
     n1: { ring: { hints } },
     n2: new AskError('nothing is listening'),
-    n3: { ring: { leaders: { hints: 1 } } },
   });
   const lines = hintsText(hintListOf(view)).replaceAll(/ +/g, ' ').split('\n');
   assert.deepEqual(lines, [
@@ -26,7 +25,6 @@ test("torc hints lists each member's hints, or its last reported count if it can
     'n1 a majority 3 40 4.0 KiB 3 min',
     'n1 n3 1 1 90 B 0 s',
     'The hints of n2 are not known (nothing is listening); it last reported 7 hints.',
-    'The hints of n3 are not known (it runs an older release that cannot list hints); it last reported 1 hint.',
     '',
   ]);
 });

@@ -13,16 +13,30 @@ import {
   type ReportedRingStatus,
 } from '@torc/server/health/cluster-view';
 import { replicationBacklogTotal, replicationBacklogOf } from '@torc/server/health/replication-backlog';
+import { noSpaceByKind } from '@torc/server/directory/disk-space';
 import { drawRing } from '../../src/ring-text/ring-picture.ts';
 import { replicaBalanceOf, ringText } from '../../src/ring-text/ring-text.ts';
 import { statusText } from '../../src/ring-text/status-text.ts';
 
-/**
- * A ring of three members and 64 partitions. Member 1 is the first replica in the first half, and member 2 in the
- * second.
- */
+const LEADERS: ReportedRingStatus['leaders'] = {
+  leads: 32,
+  follows: 32,
+  leaderless: 0,
+  behind: {},
+  missed: {},
+  differing: {},
+  frames: { last: 0, replicated: 0 },
+  terms: 1,
+  elections: {},
+  hints: 0,
+  sloppyCommands: 0,
+};
+
+/** A ring of three members and 64 partitions. Member 1 leads the first half, and member 2 the second. */
 function ringOf(change: Partial<ReportedRingStatus> = {}): ReportedRingStatus {
-  const member = { rack: 'rack1', dc: 'dc1', state: 'active', isUp: true, fillingSeats: 0 } as const;
+  const gossip = { health: 'alive', accusers: [], incarnation: 1, heartbeat: 1, silentMs: 0 } as const;
+  const leaders = Array.from({ length: 64 }, (_, at) => (at < 32 ? 1 : 2));
+  const member = { rack: 'rack1', dc: 'dc1', state: 'active', isUp: true, fillingSeats: 0, gossip } as const;
   return {
     clusterId: 'torc-1',
     epoch: 7,
@@ -35,10 +49,24 @@ function ringOf(change: Partial<ReportedRingStatus> = {}): ReportedRingStatus {
       { ...member, node: 'n2', actor: 2, host: 'n2', weight: 2, seats: 64, firstSeats: 32 },
       { ...member, node: 'n3', actor: 3, host: 'n3', weight: 1, seats: 64, firstSeats: 0 },
     ],
-    classes: [
-      { name: 'default', copies: 3, seats: Array.from({ length: 64 }, (_, at) => (at < 32 ? [1, 2, 3] : [2, 1, 3])) },
-    ],
+    classes: [{ name: 'default', copies: 3, seats: leaders.map((leader) => [leader, 3 - leader, 3]), leaders }],
     exchanges: { equal: 3 },
+    leaders: LEADERS,
+    hints: [],
+    horizonMs: 0,
+    moves: { underWay: 0, displaced: {}, spares: {}, ledAwayFromHome: 0 },
+    failureDomains: {
+      factor: '3',
+      down: [],
+      unavailableReplicas: 0,
+      partitionsWithoutMajority: 0,
+      survives: { hosts: 1, anyRack: false, dcs: [] },
+      domains: [],
+    },
+    databases: { closed: [], unsharded: [], freeBytes: null, accesses: [] },
+    unmetLevels: [],
+    pendingSettings: [],
+    protocol: 7,
     ...change,
   };
 }
@@ -53,7 +81,13 @@ function statusOf(ring: ReportedRingStatus, engine: Partial<NodeStatus['engine']
     uptimeSeconds: 300,
     connections: 1,
     residentBytes: 1024 * 1024,
-    engine: { ...figures, readP99Ms: 0, damagedRanges: 0, isDiskFull: false, ...engine },
+    diskBytes: 0,
+    space: { bytes: noSpaceByKind(), largest: [], outsideBytes: 0, freeBytes: null, neededBytes: 0 },
+    saves: { lastError: null, wasRefused: false, redisFiles: [] },
+    maxValueBytes: 1024,
+    timeMs: 0,
+    waiting: {},
+    engine: { ...figures, pendingSyncMs: 0, readP99Ms: 0, damagedRanges: 0, isDiskFull: false, ...engine },
     places: {},
     ring,
   };
@@ -77,9 +111,9 @@ test('a member without a route to a running leader is a problem', () => {
 });
 
 describe('the drawing of the ring', () => {
-  test("shows each partition's first replica clockwise from the top, with the caption in the centre", () => {
+  test("shows each partition's leader clockwise from the top, with the caption in the centre", () => {
     const ring = ringOf();
-    const lines = drawRing(ring, ring.classes[0]?.seats ?? [], ['default']);
+    const lines = drawRing(ring, ring.classes[0]?.leaders ?? [], ['default']);
     assert.equal(lines.length, 19);
     assert.equal(lines[9], `B${' '.repeat(16)}default${' '.repeat(16)}A`);
     const [left, right] = [lines, lines].map((all, half) =>
@@ -89,16 +123,15 @@ describe('the drawing of the ring', () => {
     assert.match(right?.replaceAll(/[^AB]/g, '') ?? '', /^A+$/);
   });
 
-  test('uses lower case for nodes that are down and for replicas that are rebuilding', () => {
-    const seats = [[-1], [2], [3], [1]];
+  test('uses lower case for nodes that are down, and a dot for an unknown leader', () => {
     const ring = ringOf();
     const members = ring.members.map((member) => ({ ...member, isUp: member.node !== 'n2' }));
     const letters = new Set(
-      drawRing({ ...ring, members }, seats, [])
+      drawRing({ ...ring, members }, [0, 2, 3, 1], [])
         .join('')
         .replaceAll(' ', ''),
     );
-    assert.deepEqual([...letters].sort(), ['A', 'C', 'a', 'b']);
+    assert.deepEqual([...letters].sort(), ['.', 'A', 'C', 'b']);
   });
 });
 
@@ -113,7 +146,7 @@ test("a member's balance is its replica count divided by its fair share by weigh
   );
   assert.match(
     ringText(ringOf()),
-    /B {2}n2 {4}active {2}dc1 {2}rack1 {2}n2 {9}2 {8}64 {2}33\.3 % {2}#{8} 67 % +- {11}0\n/,
+    /B {2}n2 {4}active {2}dc1 {2}rack1 {2}n2 {9}2 {8}64 {2}33\.3 % {2}#{8} 67 % +32 {11}0\n/,
   );
 });
 
@@ -121,16 +154,8 @@ test("a member's balance is its replica count divided by its fair share by weigh
  * n1 leads the first half of the ring and n2 the rest, except the last partition, which has no leader. Each member
  * reports only the partitions that it leads.
  */
-function ledRing(
-  node: string,
-  actor: number,
-  change: Partial<NonNullable<ReportedRingStatus['leaders']>> = {},
-): ReportedRingStatus {
-  const ring = ringOf({
-    node,
-    actor,
-    leaders: { leads: 32, follows: 32, leaderless: 0, behind: {}, terms: 1, hints: 0, sloppyCommands: 0, ...change },
-  });
+function ledRing(node: string, actor: number, change: Partial<ReportedRingStatus['leaders']> = {}): ReportedRingStatus {
+  const ring = ringOf({ node, actor, leaders: { ...LEADERS, ...change } });
   const leaders = Array.from({ length: 64 }, (_, at) => (at === 63 ? 0 : at < 32 ? 1 : 2));
   const known = leaders.map((leader) => (leader === actor ? leader : 0));
   return { ...ring, classes: ring.classes.map((placed) => ({ ...placed, leaders: known })) };
@@ -246,9 +271,8 @@ describe('torc status', () => {
 });
 
 test("a replica whose records differ from its leader's is reported, with torc repair as the remedy", () => {
-  const leaders = { leads: 64, follows: 0, leaderless: 0, behind: {}, terms: 1, hints: 0, sloppyCommands: 0 };
-  const differs = statusOf(ringOf({ leaders: { ...leaders, differing: { n3: 2 } } }));
-  const view = viewOf(ringOf({ leaders }), [['n1', differs]]);
+  const differs = statusOf(ringOf({ leaders: { ...LEADERS, differing: { n3: 2 } } }));
+  const view = viewOf(ringOf(), [['n1', differs]]);
   assert.deepEqual(ringProblems(view), ['n3 has different records than n1 in 2 partitions: run torc repair --wait']);
   assert.equal(replicationBacklogTotal(replicationBacklogOf(view)), 2);
 });

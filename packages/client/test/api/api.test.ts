@@ -122,7 +122,7 @@ describe('a session', () => {
     const session = new Session({
       read: (_, options) => {
         levels.push(options?.level);
-        return Promise.resolve(left.shift() ?? { values: [], context: Context.EMPTY });
+        return Promise.resolve(left.shift() ?? { values: [], context: Context.EMPTY, met: 'eventual' });
       },
       put: (_, __, options) => {
         levels.push(options?.level);
@@ -135,7 +135,7 @@ describe('a session', () => {
     });
     return { session, levels };
   }
-  const reading = (context: Context): Reading => ({ values: [Buffer.from('v')], context });
+  const reading = (context: Context): Reading => ({ values: [Buffer.from('v')], context, met: 'eventual' });
 
   it('reads keys that it has written at level `strict`, and other keys at the requested level', async () => {
     const { session, levels } = over([]);

@@ -168,8 +168,8 @@ describe('request routing', () => {
     ]);
   });
 
-  it('a scan continues with SCAN if a node lacks TORC.SCAN, or the user may not run it', async () => {
-    for (const refusal of ["-ERR unknown command 'TORC.SCAN'\r\n", '-NOPERM no permissions\r\n']) {
+  it('a scan continues with SCAN if TORC.SCAN would repeat keys, or the user may not run it', async () => {
+    for (const refusal of ['-ERR invalid cursor\r\n', '-NOPERM no permissions\r\n']) {
       const { platform, store } = await begin(([name, cursor]) =>
         name === 'SCAN' ? `*2\r\n$1\r\n${cursor === '0' ? 7 : 0}\r\n*1\r\n$1\r\n${cursor}\r\n` : refusal,
       );

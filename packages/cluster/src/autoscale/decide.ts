@@ -20,8 +20,8 @@ export interface ClusterLoadMetrics extends Readonly<Record<LoadSignal, number>>
   readonly silent: number;
   /** Present if some members are silent: whether the others hold most of the ring's replicas. */
   readonly coversMostReplicas?: boolean;
-  /** The replication factor, below which the ring cannot shrink. Releases before 0.4 do not report it. */
-  readonly replicas?: number;
+  /** The replication factor, below which the ring cannot shrink. */
+  readonly replicas: number;
   /** Members that store no data, because their data centre has no replicas. Absent if there are none. */
   readonly withoutReplicas?: readonly MemberWithoutReplicas[];
   /** The hottest partition's share of all accesses. */
@@ -160,7 +160,7 @@ function nextState(
 
 function decisionOf(policy: Policy, memory: AutoscalerState, seen: ClusterLoadMetrics): ScalingDecision {
   const { maxNodes, minNodes } = policy;
-  const { nodes, replicas = 0, silent } = seen;
+  const { nodes, replicas, silent } = seen;
   if (seen.isChanging) return hold('changing', 'a membership change is in progress');
   if (!hasMajority(seen)) return hold('no-majority', `${silent} of ${nodes} members did not report their load`);
   const misplaced = seen.withoutReplicas?.find(({ isManaged }) => isManaged === true);
@@ -256,7 +256,7 @@ function shrinking(
 }
 
 function neededForReplicas(seen: ClusterLoadMetrics, text: string): ScalingDecision | undefined {
-  const { replicas = 0 } = seen;
+  const { replicas } = seen;
   if (storingNodes(seen) > replicas) return undefined;
   return hold('at-min', `${text}, but each of the ${replicas} replicas needs a node`);
 }

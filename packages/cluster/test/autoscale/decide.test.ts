@@ -25,6 +25,7 @@ const CHANGE_MS = 300_000;
 const CALM: ClusterLoadMetrics = {
   nodes: 3,
   silent: 0,
+  replicas: 1,
   disk: 0.1,
   eventLoop: 0.1,
   p99Ms: 2,
@@ -116,7 +117,7 @@ function replayed(text: string): Step[] {
   const beganMs = records[0]?.timeMs ?? 0;
   let memory = initialAutoscalerState(0);
   return records.map(({ inputs, timeMs }) => {
-    const { decision, memory: next } = decideScaling(policy, memory, inputs, timeMs - beganMs);
+    const { decision, memory: next } = decideScaling(policy, memory, { ...CALM, ...inputs }, timeMs - beganMs);
     memory = next;
     return { timeMs: timeMs - beganMs, inputs, decision };
   });

@@ -156,7 +156,7 @@ function loadObservation(
   nodes: number,
   loads: readonly MemberLoad[],
   storing: readonly MemberLoad[],
-): Omit<ClusterLoadMetrics, 'isChanging' | 'isReplicated'> {
+): Omit<ClusterLoadMetrics, 'isChanging' | 'isReplicated' | 'replicas'> {
   const maxOf = (valueOf: (load: MemberLoad) => number): number => Math.max(0, ...loads.map(valueOf));
   const perStoringNode = (values: readonly number[]): number => sum(values) / Math.max(1, storing.length);
   const heat = [...ringHeat(loads).values()];

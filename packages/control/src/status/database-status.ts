@@ -35,8 +35,8 @@ export interface DatabaseStatus {
   readonly bytes: number | null;
   /** The member that leads an unsharded database, if known. Null for a sharded one, which has many leaders. */
   readonly leader: string | null;
-  /** How sharding would affect the programs that use the database. Null if it is sharded; absent before release 0.3. */
-  readonly use?: DatabaseMultiSlotUsage | null;
+  /** How sharding would affect the programs that use the database. Null if it is sharded. */
+  readonly use: DatabaseMultiSlotUsage | null;
   /** The database's own budget, with the live bytes on the node that was asked. Absent if it shares `maxmemory`. */
   readonly cache?: Omit<BudgetStatus, 'db'>;
   /** The database's own default consistency levels. Absent if it has none. */
@@ -57,8 +57,8 @@ export interface ShardingLayoutStatus {
   /** The unsharded databases, with their size on this member. */
   readonly unsharded: readonly { readonly db: number; readonly bytes: number }[];
   readonly freeBytes: number | null;
-  /** The key accesses per second of this member's clients, for each database that has any. Absent before 0.3. */
-  readonly accesses?: readonly { readonly db: number; readonly perSecond: number }[];
+  /** The key accesses per second of this member's clients, for each database that has any. */
+  readonly accesses: readonly { readonly db: number; readonly perSecond: number }[];
 }
 
 export interface ShardingLayoutChangeStatus {

@@ -36,8 +36,8 @@ export interface MemberStatus {
   readonly quiescedUntilMs?: number;
   /** Present while the member's data centre is out of service. */
   readonly dcState?: DcOutOfServiceState;
-  /** The member's state according to gossip. Absent in replies from nodes that run Torc 0.0. */
-  readonly gossip?: GossipStatus;
+  /** The member's state according to gossip. */
+  readonly gossip: GossipStatus;
   /**
    * `seats` is the number of replicas that the member holds. `firstSeats` counts those for which it is the preferred
    * leader, and `fillingSeats` those that are being rebuilt.
@@ -56,8 +56,8 @@ export interface PlacementClassStatus {
    * node's replica is being rebuilt.
    */
   readonly seats: readonly (readonly number[])[];
-  /** The node id of each partition's last known leader, or 0. Absent in replies from release 0.0. */
-  readonly leaders?: readonly number[];
+  /** The node id of each partition's last known leader, or 0. */
+  readonly leaders: readonly number[];
 }
 
 export interface LeaderStatus {
@@ -67,21 +67,19 @@ export interface LeaderStatus {
   readonly leaderless: number;
   /** By follower name, the number of partitions led here in which the follower is not caught up. */
   readonly behind: Readonly<Record<string, number>>;
-  /** By follower name, a lower bound on the writes that it has missed. Absent in earlier releases. */
-  readonly missed?: Readonly<Record<string, number>>;
-  /**
-   * By follower name, the number of partitions in which a comparison found a difference. Absent in earlier releases.
-   */
-  readonly differing?: Readonly<Record<string, number>>;
+  /** By follower name, a lower bound on the writes that it has missed. */
+  readonly missed: Readonly<Record<string, number>>;
+  /** By follower name, the number of partitions in which a comparison found a difference. */
+  readonly differing: Readonly<Record<string, number>>;
   /**
    * Sequence numbers of this node's replication appends. `last` is the newest append, and `replicated` is the newest
-   * that all caught-up followers have. Absent in replies from earlier releases.
+   * that all caught-up followers have.
    */
-  readonly frames?: { readonly last: number; readonly replicated: number };
+  readonly frames: { readonly last: number; readonly replicated: number };
   /** The number of times that this node has become leader of a partition since it started. */
   readonly terms: number;
-  /** The elections that this node has started, by cause, including those that it lost. Absent before release 0.3. */
-  readonly elections?: Readonly<Record<string, number>>;
+  /** The elections that this node has started, by cause, including those that it lost. */
+  readonly elections: Readonly<Record<string, number>>;
   /** The number of hinted writes that this node holds until a leader has committed them. */
   readonly hints: number;
   /** The number of commands since startup that fell back to being served without a leader. */
@@ -104,30 +102,27 @@ export interface RingStatus {
   readonly classes: readonly PlacementClassStatus[];
   /** Catch-ups of this node's replicas since it started, by outcome. */
   readonly exchanges: Readonly<Record<string, number>>;
-  /** This node's replication status. Absent in replies from nodes that run Torc 0.0. */
-  readonly leaders?: LeaderStatus;
-  /**
-   * The hinted writes that this node holds. `hints`, `horizonMs` and `moves` are absent in replies from nodes that run
-   * Torc 0.0.
-   */
-  readonly hints?: readonly WaitingHints[];
+  /** This node's replication status. */
+  readonly leaders: LeaderStatus;
+  /** The hinted writes that this node holds. */
+  readonly hints: readonly WaitingHints[];
   /** Tombstones older than this time (ms since 1970) may be purged. 0 means that none may. */
-  readonly horizonMs?: number;
-  readonly moves?: MoveStatus;
-  /** Absent in replies from release 0.4 and earlier. */
-  readonly failureDomains?: FailureDomainReport;
-  /** Absent in replies from releases without unsharded databases. */
-  readonly databases?: ShardingLayoutStatus;
-  /** Absent if the node has nothing to report, and before release 0.4. */
+  readonly horizonMs: number;
+  readonly moves: MoveStatus;
+  /** The failures that the ring survives. */
+  readonly failureDomains: FailureDomainReport;
+  /** The layouts of the databases. */
+  readonly databases: ShardingLayoutStatus;
+  /** Absent if the node has nothing to report. */
   readonly crossSlot?: CrossSlotStatus;
   /** At most one for each sharded database. Absent if there are none. */
   readonly contendedKeys?: readonly ContendedKey[];
-  /** Absent in replies from release 0.5 and earlier. */
-  readonly unmetLevels?: readonly UnmetLevel[];
-  /** The settings that members have not confirmed to this node. Absent in replies from release 0.5 and earlier. */
-  readonly pendingSettings?: readonly PendingSettings[];
-  /** The node's protocol number. Absent in replies from release 0.5 and earlier. */
-  readonly protocol?: number;
+  /** The default consistency levels that this node cannot meet. */
+  readonly unmetLevels: readonly UnmetLevel[];
+  /** The settings that members have not confirmed to this node. */
+  readonly pendingSettings: readonly PendingSettings[];
+  /** The node's protocol number. */
+  readonly protocol: number;
   /** The members that this node refuses because of their release. Absent if there are none. */
   readonly refusedPeers?: readonly { readonly node: string; readonly protocol: number }[];
   /** This node's connections that other members relay. Absent if there are none. */
@@ -151,9 +146,9 @@ export interface RingStatus {
 export function ringStatus(member: RingMember): RingStatus {
   const { leaders, recoveryStatus, ring, router } = member;
   const { clusterId, epoch, classes, partitionBits } = ring.topology;
-  const leadersOf = (placementClass: string, partitions: number): readonly number[] | undefined => {
+  const leadersOf = (placementClass: string, partitions: number): readonly number[] => {
     const first = leaders.partitions.numberAt(placementClass, 0);
-    if (first === undefined) return undefined;
+    if (first === undefined) return [];
     return Array.from({ length: partitions }, (_, partition) => router.leaderOf(first + partition) ?? 0);
   };
   const crossSlot = crossSlotStatus(member);
@@ -175,9 +170,8 @@ export function ringStatus(member: RingMember): RingStatus {
     partitions: 2 ** partitionBits,
     members: withServiceStates(member, memberStatuses(member)),
     classes: classes.map(({ name, replicaCount, placements: placed }) => {
-      const led = leadersOf(name, placed.length);
       const seats = placed.map((one) => one.replicas.map(({ actor, rebuilding }) => (rebuilding ? -actor : actor)));
-      return { name, copies: replicaCount, seats, ...(led === undefined ? {} : { leaders: led }) };
+      return { name, copies: replicaCount, seats, leaders: leadersOf(name, placed.length) };
     }),
     exchanges: Object.fromEntries(leaders.counts.catchUps),
     leaders: leaderStatus(member),

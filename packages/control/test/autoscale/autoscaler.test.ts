@@ -91,7 +91,15 @@ class World {
 function ringOf(world: World, self: string): ScalableRing {
   const look = (): RingLoadSnapshot => {
     const { commands, down, isChanging, members } = world;
-    const figures = { disk: 0, eventLoop: 0, p99Ms: 0, hotPartition: 0, commands, unsharded: world.unsharded };
+    const figures = {
+      disk: 0,
+      eventLoop: 0,
+      p99Ms: 0,
+      hotPartition: 0,
+      replicas: 1,
+      commands,
+      unsharded: world.unsharded,
+    };
     const states = { nodes: members.length, silent: down.size, isChanging, isReplicated: down.size === 0 };
     const withoutReplicas = members
       .filter((node) => world.misplaced.includes(node))

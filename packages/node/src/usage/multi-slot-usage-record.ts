@@ -44,13 +44,12 @@ export interface DatabaseMultiSlotUsage {
   /** The most serious finding, in the order `fails`, `unknown`, `slower`, `loses-atomicity` and `safe`. */
   readonly verdict: MultiSlotUsageKind | 'unknown' | 'safe';
   readonly fails: MultiSlotCommandExample | null;
-  /** Absent before release 0.4. */
-  readonly slower?: MultiSlotCommandExample | null;
+  readonly slower: MultiSlotCommandExample | null;
   readonly losesAtomicity: MultiSlotCommandExample | null;
   /** Uses before this time may be missing from the record. */
   readonly unrecordedBeforeMs: number | null;
-  /** Ordered like the verdicts, and then from the most frequent. Absent before release 0.4. */
-  readonly commands?: readonly AffectedCommand[];
+  /** Ordered like the verdicts, and then from the most frequent. */
+  readonly commands: readonly AffectedCommand[];
 }
 
 export const COUNT_SAVE_INTERVAL_MS = 10_000;
@@ -203,7 +202,7 @@ export function obstacleToSharding({ verdict }: DatabaseMultiSlotUsage): 'fails'
 
 /** Removes keys and their prefixes, for a user who may not read all keys of the database. */
 export function usageWithoutKeys(use: DatabaseMultiSlotUsage): DatabaseMultiSlotUsage {
-  const { fails, slower = null, losesAtomicity, commands = [] } = use;
+  const { fails, slower, losesAtomicity, commands } = use;
   return {
     ...use,
     fails: fails && { ...fails, example: '' },

@@ -16,7 +16,7 @@ export function multiSlotUsageWarnings(uses: ReadonlyMap<number, DatabaseMultiSl
       if (!latest) return [];
       const age = durationText(Math.max(0, Math.round((nowMs - latest.atMs) / 1000)));
       // A record without keys has no example, but still names the commands.
-      const command = use.commands?.find((one) => one.effect === kind)?.command;
+      const command = use.commands.find((one) => one.effect === kind)?.command;
       const detail = latest.example === '' ? command && `, mostly ${command}` : `: ${latest.example}`;
       return `database ${db} has run commands that would ${effect} if it were sharded; ${age} ago${detail ?? ''}`;
     }),

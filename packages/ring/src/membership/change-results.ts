@@ -60,8 +60,8 @@ export interface StartedMembershipChange extends MembershipChangeStatus {
 }
 
 export interface ReplicationStatus extends ReplicationSummary {
-  /** Unlike `survives`, this takes failed replicas into account. Absent in replies from release 0.4. */
-  readonly failureDomains?: FailureDomainReport;
+  /** Unlike `survives`, this takes failed replicas into account. */
+  readonly failureDomains: FailureDomainReport;
   /** The change of the replication factor that is in progress. */
   readonly change: MembershipChangeStatus | null;
 }

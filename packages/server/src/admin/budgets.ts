@@ -11,7 +11,7 @@ export interface MemberBudgets extends BudgetReport {
 }
 
 export interface BudgetSurvey {
-  /** Those that answered, beginning with the node that was asked. Members of releases before 0.4 are missing. */
+  /** Those that answered, beginning with the node that was asked. */
   readonly members: readonly MemberBudgets[];
 }
 

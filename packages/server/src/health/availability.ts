@@ -6,12 +6,10 @@ import { AskError } from '../net/ask-server.ts';
 import type { NodeStatus } from '../status.ts';
 import type { ClusterView } from './cluster-view.ts';
 
-/** Returns one problem for each default level that some member cannot meet. Older releases report none. */
+/** Returns one problem for each default level that some member cannot meet. */
 export function unmetLevelProblems({ answers }: ClusterView): string[] {
   const reports = [...answers].flatMap(([node, answer]) =>
-    answer instanceof AskError || answer.ring?.unmetLevels === undefined
-      ? []
-      : [{ node, all: answer.ring.unmetLevels }],
+    answer instanceof AskError || answer.ring === undefined ? [] : [{ node, all: answer.ring.unmetLevels }],
   );
   const found = reports.flatMap(({ node, all }) => all.map((unmet) => ({ node, unmet })));
   return [...groupBy(found, ({ unmet }) => JSON.stringify(unmet)).values()].flatMap((alike) => {
@@ -70,7 +68,7 @@ function lostWritesText(node: string, { ring }: NodeStatus): string | undefined 
   return `${node} had acknowledged writes of ${countWithNounText(keys, 'key')} that the ring has lost, and has saved them in ${file} in its data directory${isFull ? ', which is full and may lack some' : ''}`;
 }
 
-function lostReplicasText(node: string, { ring, timeMs = 0 }: NodeStatus): string | undefined {
+function lostReplicasText(node: string, { ring, timeMs }: NodeStatus): string | undefined {
   if (ring?.dataLoss === undefined) return undefined;
   const age = durationText(Math.max(0, timeMs - ring.dataLoss.timeMs) / 1000);
   return `${node} has lost data of ${countWithNounText(ring.dataLoss.partitions, 'partition')} without another replica, because it started on an empty, outdated or salvaged disk ${age} ago`;

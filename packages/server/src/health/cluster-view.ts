@@ -4,7 +4,7 @@ import { AskError } from '../net/ask-server.ts';
 import { type NodeStatus, UNSHARDED_PLACEMENT_CLASS } from '../status.ts';
 
 export interface NodeStatusWithClockOffset extends NodeStatus {
-  /** The node's clock compared with the caller's. Absent if the node runs an older release. */
+  /** The node's clock compared with the caller's. */
   readonly clock?: ClockOffset;
 }
 
@@ -35,11 +35,10 @@ export function mergePartitionLeaderReports({ ring, answers }: ClusterView): Rep
     answer instanceof AskError || answer.ring === undefined ? [] : [answer.ring],
   );
   const classes = ring.classes.map((placed, at) => {
-    if (placed.leaders === undefined) return placed;
     const leaders = placed.leaders.map((known, partition) => {
       const said = statuses.map(({ actor, classes: theirs }) => ({
         actor,
-        leader: theirs[at]?.leaders?.[partition] ?? 0,
+        leader: theirs[at]?.leaders[partition] ?? 0,
       }));
       const own = said.find(({ actor, leader }) => actor === leader);
       return own?.leader ?? (known || (said.find(({ leader }) => leader > 0)?.leader ?? 0));

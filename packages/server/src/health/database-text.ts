@@ -54,11 +54,11 @@ export function unshardedDatabaseWarnings({ ring, answers }: ClusterView): strin
   const replicaCount = ring.classes.find(({ name }) => name === UNSHARDED_PLACEMENT_CLASS)?.copies ?? Infinity;
   if (ring.members.length <= replicaCount) return [];
   const statuses = [...answers.values()].flatMap((answer) => (answer instanceof AskError ? [] : [answer]));
-  const stored = statuses.flatMap((status) => status.ring?.databases?.unsharded ?? []);
-  const accesses = statuses.flatMap((status) => status.ring?.databases?.accesses ?? []);
+  const stored = statuses.flatMap((status) => status.ring?.databases.unsharded ?? []);
+  const accesses = statuses.flatMap((status) => status.ring?.databases.accesses ?? []);
   const allBytes = sum(statuses.map(({ engine }) => engine.tableBytes));
   const allAccesses = sum(accesses.map(({ perSecond }) => perSecond));
-  return (ring.databases?.unsharded ?? []).flatMap(({ db }) => {
+  return ring.databases.unsharded.flatMap(({ db }) => {
     const bytes = sum(stored.map((one) => (one.db === db ? one.bytes : 0)));
     const perSecond = sum(accesses.map((one) => (one.db === db ? one.perSecond : 0)));
     const shares = [

@@ -74,20 +74,18 @@ export function fullDiskAdvice(space: DiskSpace, showsNames: boolean): string {
 
 export function fullDiskRemedy({ space }: NodeStatus): string {
   const general = 'free some space; reads and deletes still work';
-  if (space === undefined) return general;
   return space.limit === undefined ? `${general}; ${fullDiskAdvice(space, true)}` : fullDiskAdvice(space, true);
 }
 
 /** Returns one note for each kind of space that only the operator can free. */
 export function lastingSpaceNotes(node: string, status: NodeStatus): string[] {
-  if (status.space === undefined) return [];
   return lastingFindingsOf(status.space).map(({ text }) => `on ${node}, ${text}`);
 }
 
 export function diskSpaceWarnings(node: string, status: NodeStatus): string[] {
   const { feedCuts = [], cacheDiskLimitBytes } = status.engine;
   const warnings = feedCuts.map(({ db, beforeMs }) => {
-    const age = durationText(Math.max(0, (status.timeMs ?? beforeMs) - beforeMs) / 1000);
+    const age = durationText(Math.max(0, status.timeMs - beforeMs) / 1000);
     return `${node} ran short of disk space, so the change feed of database ${db} has lost the entries older than ${age}, and readers that were further behind list all keys again: add disk space, or lower --keep`;
   });
   if (cacheDiskLimitBytes !== undefined)
@@ -99,7 +97,7 @@ export function diskSpaceWarnings(node: string, status: NodeStatus): string[] {
 
 /** Warns before the disk is full, if the operator could at least double the free space. */
 function lastingSpaceWarnings(node: string, { space, engine }: NodeStatus): string[] {
-  if (space === undefined || space.freeBytes === null || engine.isDiskFull) return [];
+  if (space.freeBytes === null || engine.isDiskFull) return [];
   const findings = lastingFindingsOf(space);
   if (findings.reduce((sum, { kind }) => sum + space.bytes[kind], 0) <= space.freeBytes) return [];
   const advice = findings.map(({ text }) => text).join('; ');

@@ -19,11 +19,7 @@ export interface DomainOutage {
  * omitted, because that member's failure is reported separately. A domain is listed only if `isSilent` is true for all
  * its members, because a node that is cut off or has just started considers running members down.
  */
-export function domainOutages(
-  report: FailureDomainReport | undefined,
-  isSilent: (node: string) => boolean,
-): DomainOutage[] {
-  if (report === undefined) return [];
+export function domainOutages(report: FailureDomainReport, isSilent: (node: string) => boolean): DomainOutage[] {
   const down = report.domains.filter(({ isDown, members }) => isDown && members.every(isSilent));
   const downDcs = new Set(down.filter(isDc).map(({ dc }) => dc));
   return down
@@ -37,8 +33,7 @@ export function domainOutageText({ name, members, remedy }: DomainOutage): strin
 
 /** Returns the lasting risks of the placement. They do not change the exit code of `torc status`. */
 export function failureDomainWarnings({ failureDomains: report, members }: ReportedRingStatus): string[] {
-  if (report === undefined) return [];
-  // An evacuation can be cancelled, and a member of release 0.3 or earlier can end one too early.
+  // An evacuation can be cancelled.
   const evacuated = new Set(members.filter(({ dcState }) => dcState === 'evacuated').map(({ dc }) => dc));
   const unfinished = report.domains.filter((domain) => isDc(domain) && evacuated.has(domain.dc) && domain.replicas > 0);
   return [
@@ -70,7 +65,7 @@ export function failureDomainSummary({ failureDomains, members, classes }: Repor
   const placed = seats.reduce((most, { length }) => Math.max(most, length), 0);
   const shortage = placed < copies ? ` (only ${countWithNounText(placed, 'replica')} placed)` : '';
   return [
-    ...(failureDomains === undefined ? [] : [`replication factor ${failureDomains.factor}${shortage}`]),
+    `replication factor ${failureDomains.factor}${shortage}`,
     ...count(membersWithoutZone(members), 'zone', ({ dc, rack }) => `${dc}/${rack}`),
     ...count(membersWithoutDc(members), 'data centre', ({ dc }) => dc),
   ].join(', ');

@@ -13,15 +13,13 @@ const TITLES: Readonly<Record<string, string>> = {
 } satisfies Record<PendingSettings['settings'], string>;
 
 /**
- * Returns one problem for each member whose confirmation another member lacks. Older releases report none. A member
- * that has joined during the absence lacks every confirmation, so that of a third member with the same settings
- * suffices.
+ * Returns one problem for each member whose confirmation another member lacks. A member that has joined during the
+ * absence lacks every confirmation, so that of a third member with the same settings suffices.
  */
 export function pendingSettingsProblems({ answers }: ClusterView): string[] {
   const byReporter = new Map<string, readonly PendingSettings[]>();
   for (const [name, answer] of answers)
-    if (!(answer instanceof AskError) && answer.ring?.pendingSettings)
-      byReporter.set(name, answer.ring.pendingSettings);
+    if (!(answer instanceof AskError) && answer.ring) byReporter.set(name, answer.ring.pendingSettings);
   const reports = [...byReporter].flatMap(([reporter, pending]) =>
     pending.flatMap(({ settings, members }) => {
       const witnesses = [...byReporter]

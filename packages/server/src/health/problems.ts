@@ -84,7 +84,7 @@ export function ringProblems(view: ClusterView): string[] {
     ...pendingSettingsProblems(view),
     ...restoreLossProblems(view),
     ...unfinishedRestoreProblems(answers.values()),
-    ...shardingLayoutChangeProblems(ring.databases?.closed ?? []),
+    ...shardingLayoutChangeProblems(ring.databases.closed),
   ];
 }
 
@@ -138,10 +138,9 @@ function replicaProblems(node: string, status: NodeStatus, rebuildingCount: numb
 }
 
 function fullMemberProblem(node: string, status: NodeStatus, { answers }: ClusterView): string {
-  const isBehind = [...answers.values()].some((one) => !(one instanceof AskError) && one.ring?.leaders?.behind[node]);
+  const isBehind = [...answers.values()].some((one) => !(one instanceof AskError) && one.ring?.leaders.behind[node]);
   if (!isBehind) return `${node} has a full disk: ${fullDiskRemedy(status)}`;
-  const advice = status.space === undefined ? '' : `; ${fullDiskAdvice(status.space, true)}`;
-  return `${node} has a full disk and is missing writes, so the ring may not survive another failure: delete keys or give it more space, and it catches up by itself once its replicas fit${advice}`;
+  return `${node} has a full disk and is missing writes, so the ring may not survive another failure: delete keys or give it more space, and it catches up by itself once its replicas fit; ${fullDiskAdvice(status.space, true)}`;
 }
 
 function standingProblems(node: string, { standing }: ReportedRingStatus): string[] {
@@ -150,7 +149,7 @@ function standingProblems(node: string, { standing }: ReportedRingStatus): strin
   return [`${node} may be missing acknowledged writes: it will vote again once its replicas are rebuilt`];
 }
 
-function syncProblems(node: string, { engine: { pendingSyncMs = 0, slowSyncs } }: NodeStatus): string[] {
+function syncProblems(node: string, { engine: { pendingSyncMs, slowSyncs } }: NodeStatus): string[] {
   if (pendingSyncMs >= STUCK_SYNC_MS) {
     const span = durationText(pendingSyncMs / 1000);
     return [`${node} has been waiting ${span} for a disk sync: check its disk and the kernel's log`];
@@ -170,11 +169,10 @@ function leaderProblems(
   leaders: ReportedRingStatus['leaders'],
   { answers, ring: { members } }: ClusterView,
 ): string[] {
-  if (leaders === undefined) return [];
   const full = [...answers]
     .filter(([, one]) => !(one instanceof AskError) && one.engine.isDiskFull)
     .map(([name]) => name);
-  const { behind, differing = {}, leaderless } = leaders;
+  const { behind, differing, leaderless } = leaders;
   // A member that is down or full is already reported as a separate problem.
   const isLate = (name: string): boolean =>
     members.some(({ node, isUp }) => node === name && isUp && !full.includes(name));
@@ -203,7 +201,7 @@ type MemberStatus = NonNullable<NodeStatus['ring']>['members'][number];
 
 /** Reports a member that gossip has marked down, and how long it has been unreachable. */
 export function downMemberProblem({ node, gossip }: MemberStatus): string[] {
-  if (gossip?.health !== 'down') return [];
+  if (gossip.health !== 'down') return [];
   // The duration is only a lower bound, because the node that measured it may have started after the member became
   // unreachable.
   const span = `${durationText(gossip.silentMs / 1000)} or more`;

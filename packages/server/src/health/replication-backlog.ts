@@ -20,20 +20,23 @@ export function replicationBacklogOf({ answers }: ClusterView): ReplicationBackl
   let [displaced, differing] = [0, 0];
   for (const [node, answer] of answers) {
     const ring = answer instanceof AskError ? undefined : answer.ring;
-    const leaders = ring?.leaders;
+    if (ring === undefined) {
+      sum.absent.push(node);
+      continue;
+    }
+    const { leaders } = ring;
     // Count a node as absent until it has opened all of its replicas. A node that has just started has no open replicas
     // and reports no replication lag, so it would otherwise appear to be caught up.
-    const held = leaders === undefined ? 0 : leaders.leads + leaders.follows + leaders.leaderless;
-    if (ring?.standing !== 'sound' || held < (ring.members.find((one) => one.node === node)?.seats ?? 0))
+    const held = leaders.leads + leaders.follows + leaders.leaderless;
+    if (ring.standing !== 'sound' || held < (ring.members.find((one) => one.node === node)?.seats ?? 0))
       sum.absent.push(node);
-    if (leaders === undefined) continue;
     const { behind, leaderless, hints } = replicationBacklogCountsOf(leaders);
     sum.behind += behind;
     sum.leaderless += leaderless;
     sum.hints += hints;
-    displaced += ring?.moves?.ledAwayFromHome ?? 0;
-    for (const writes of Object.values(leaders.missed ?? {})) sum.missedWrites += writes;
-    for (const replicas of Object.values(leaders.differing ?? {})) differing += replicas;
+    displaced += ring.moves.ledAwayFromHome;
+    for (const writes of Object.values(leaders.missed)) sum.missedWrites += writes;
+    for (const replicas of Object.values(leaders.differing)) differing += replicas;
   }
   return { ...sum, ...(displaced > 0 && { displaced }), ...(differing > 0 && { differing }) };
 }
@@ -50,7 +53,7 @@ export function replicationLagOf(
   for (const answer of answers.values()) {
     const leaders = answer instanceof AskError ? undefined : answer.ring?.leaders;
     replicas += leaders?.behind[node] ?? 0;
-    writes += leaders?.missed?.[node] ?? 0;
+    writes += leaders?.missed[node] ?? 0;
   }
   return { replicas, writes };
 }
@@ -94,6 +97,6 @@ export function haveReplicasConverged(first: ClusterView, second: ClusterView): 
     const [before, after] = [first.answers.get(node), now].map((answer) =>
       answer instanceof AskError ? undefined : answer?.ring?.leaders,
     );
-    return before?.terms === after?.terms && (after?.frames?.replicated ?? 0) >= (before?.frames?.last ?? 0);
+    return before?.terms === after?.terms && (after?.frames.replicated ?? 0) >= (before?.frames.last ?? 0);
   });
 }

@@ -81,7 +81,7 @@ export function restoreLossProblems(view: ClusterView): string[] {
 export function restoreWarnings(view: ClusterView): string[] {
   const dropped = droppedIntentTexts(view);
   if (dropped.length > 0) return dropped.map((text) => `${text}: ${REMEDY}`);
-  const isRecent = ({ ring, timeMs = 0 }: NodeStatus): boolean =>
+  const isRecent = ({ ring, timeMs }: NodeStatus): boolean =>
     ring?.restored?.allowsCrossSlot === true && timeMs - ring.restored.timeMs < WARNING_MS;
   if (![...view.answers.values()].some((answer) => !(answer instanceof AskError) && isRecent(answer))) return [];
   return [

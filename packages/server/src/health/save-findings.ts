@@ -6,16 +6,16 @@ import type { NodeStatus } from '../status.ts';
 
 /** A refused save shows that a backup job exists. It may ignore the error, as `redis-cli` does without `-e`. */
 export function saveProblems(node: string, { saves }: NodeStatus): string[] {
-  if (saves?.wasRefused !== true || saves.redisFiles.length === 0) return [];
+  if (!saves.wasRefused || saves.redisFiles.length === 0) return [];
   return [
     `${node} refused a SAVE or BGSAVE, and the backup job may be copying the stale ${saves.redisFiles.join(', ')}: ${STALE_FILES_REMEDY}`,
   ];
 }
 
 export function saveWarnings(node: string, { saves, space }: NodeStatus): string[] {
-  if (saves === undefined || (saves.wasRefused && saves.redisFiles.length > 0)) return [];
+  if (saves.wasRefused && saves.redisFiles.length > 0) return [];
   const known = saves.redisFiles.map((path) => basename(path));
-  const others = space?.largest.filter(({ kind, name }) => kind === 'redis' && !known.includes(name)) ?? [];
+  const others = space.largest.filter(({ kind, name }) => kind === 'redis' && !known.includes(name));
   const files = [...saves.redisFiles, ...others.map(({ name }) => quotedText(name))];
   return [
     ...(files.length === 0

@@ -18,7 +18,7 @@ const CAUSES: Readonly<Record<SlownessCause, (delay: number) => readonly [findin
 
 export function slowMemberWarnings({ ring }: ClusterView): string[] {
   return ring.members.flatMap(({ node, gossip }) => {
-    const verdict = gossip?.health === 'down' ? undefined : gossip?.facts?.slowness?.verdict;
+    const verdict = gossip.health === 'down' ? undefined : gossip.facts?.slowness?.verdict;
     return verdict === undefined ? [] : verdictText(node, verdict);
   });
 }

@@ -7,8 +7,7 @@ export function waitingSummaryOf(answers: Iterable<NodeStatus | AskError>): Reco
   const totals = new Map<string, number>();
   for (const answer of answers) {
     if (answer instanceof AskError) continue;
-    for (const [reason, count] of Object.entries(answer.waiting ?? {}))
-      totals.set(reason, (totals.get(reason) ?? 0) + count);
+    for (const [reason, count] of Object.entries(answer.waiting)) totals.set(reason, (totals.get(reason) ?? 0) + count);
   }
   return Object.fromEntries([...totals].sort(([, a], [, b]) => b - a));
 }

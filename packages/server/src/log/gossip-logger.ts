@@ -22,7 +22,6 @@ export class GossipLogger {
     if (denials > this.#denials) this.#log.emit('accusation-denied', { denials });
     this.#denials = denials;
     for (const { actor, node: peer, gossip } of members) {
-      if (gossip === undefined) continue;
       const { accusers, health, silentMs } = gossip;
       const condition = this.#down.get(actor) ?? new DebouncedCondition();
       this.#down.set(actor, condition);

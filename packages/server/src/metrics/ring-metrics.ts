@@ -52,7 +52,7 @@ export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
     help: 'Members in each gossip state, including this node. All nodes agree within about a second, except during a network partition.',
     labels: ['health'],
     read: ({ members }) =>
-      HEALTHS.map((health) => [{ health }, members.filter(({ gossip }) => gossip?.health === health).length]),
+      HEALTHS.map((health) => [{ health }, members.filter(({ gossip }) => gossip.health === health).length]),
   },
   torc_gossip_sent_bytes_total: {
     help: 'Gossip bytes sent by this node: about 5 kB/s for any ring size, and more while a change propagates.',
@@ -70,7 +70,7 @@ export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
     help: 'Whether this node avoids leading because it is, or recently was, much slower than the other members. The series of the cause is 1.',
     labels: ['cause'],
     read: ({ members, node }) => {
-      const verdict = members.find((one) => one.node === node)?.gossip?.facts?.slowness?.verdict;
+      const verdict = members.find((one) => one.node === node)?.gossip.facts?.slowness?.verdict;
       return SLOWNESS_CAUSES.map((cause) => [{ cause }, Number(cause === verdict?.cause)]);
     },
   },
@@ -134,7 +134,7 @@ export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
     labels: ['member'],
     read: ({ leaders, members, node }) => {
       const others = members.filter((member) => member.node !== node);
-      return others.map((member) => [{ member: member.node }, leaders.missed?.[member.node] ?? 0]);
+      return others.map((member) => [{ member: member.node }, leaders.missed[member.node] ?? 0]);
     },
   },
   torc_ring_unconverged: {
@@ -142,7 +142,7 @@ export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
     labels: ['kind'],
     read: ({ leaders, moves }) => {
       const { behind, leaderless, hints } = replicationBacklogCountsOf(leaders);
-      const differing = Object.values(leaders.differing ?? {}).reduce((sum, count) => sum + count, 0);
+      const differing = Object.values(leaders.differing).reduce((sum, count) => sum + count, 0);
       const counts = { behind, leaderless, hints, displaced: moves.ledAwayFromHome, differing };
       return Object.entries(counts).map(([kind, count]) => [{ kind }, count]);
     },
@@ -159,7 +159,7 @@ export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
   torc_leader_elections_total: {
     help: 'Elections that this node started, by cause. hand-over: planned, for a stop or to balance load; placement: the replicas changed; silent-leader: the leader did not respond; no-leader: it disconnected or stepped down.',
     labels: ['cause'],
-    read: ({ leaders }) => Object.entries(leaders.elections ?? {}).map(([cause, count]) => [{ cause }, count]),
+    read: ({ leaders }) => Object.entries(leaders.elections).map(([cause, count]) => [{ cause }, count]),
   },
   torc_leader_hints: {
     help: 'Writes stored on this node as hints until a leader commits them. Grows while no majority is reachable.',

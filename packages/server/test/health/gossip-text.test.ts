@@ -5,10 +5,10 @@ import { downMemberProblem } from '../../src/health/problems.ts';
 
 type Member = Parameters<typeof downMemberProblem>[0];
 
-function memberOf(gossip: object | undefined): Member {
+function memberOf(gossip: object): Member {
   return {
     node: 'n2',
-    gossip: gossip && { accusers: ['n1', 'n3'], silentMs: 185_000, ...gossip },
+    gossip: { accusers: ['n1', 'n3'], silentMs: 185_000, ...gossip },
   } as unknown as Member;
 }
 
@@ -19,7 +19,6 @@ test('the report of a down member says who marked it down, and how long it has b
   );
 });
 
-test('no problem is reported for a member that is only suspected, or that has no gossip state', () => {
+test('no problem is reported for a member that is only suspected', () => {
   assert.deepEqual(downMemberProblem(memberOf({ health: 'suspect' })), []);
-  assert.deepEqual(downMemberProblem(memberOf(undefined)), []);
 });

@@ -11,9 +11,10 @@ import { parseMember, parsePeerList } from '../../src/settings/peer-list.ts';
 function viewOf(text: string): ClusterView {
   const members = text.split(' ').map((one, at) => {
     const [host, machineId] = one.split('@');
-    return { node: `n${at + 1}`, host, machineId };
+    return { node: `n${at + 1}`, host, machineId, gossip: {} };
   });
-  const answers = new Map(members.map(({ node, machineId }) => [node, { machineId, engine: {}, ring: { node } }]));
+  const others = { engine: {}, space: { freeBytes: null, largest: [] }, saves: { redisFiles: [], lastError: null } };
+  const answers = new Map(members.map(({ node, machineId }) => [node, { ...others, machineId, ring: { node } }]));
   return { ring: { members }, answers } as unknown as ClusterView;
 }
 

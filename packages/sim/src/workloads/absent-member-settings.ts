@@ -24,7 +24,7 @@ export async function runAbsentMemberSettingsScenario(
       ...(evictor.settings.maxmemory.maxBytes > 0 ? [] : [`eviction on ${absent.id}`]),
     ].join();
     for (const { id, running } of [first, second]) {
-      const { pendingSettings = [] } = ringStatus(running);
+      const { pendingSettings } = ringStatus(running);
       const reported = pendingSettings.map(({ settings, members }) => `${settings} on ${members.join()}`).join();
       if (reported !== outdated) violations.push(`${stage}, ${id} reports [${reported}] instead of [${outdated}]`);
     }

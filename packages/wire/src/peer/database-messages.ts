@@ -12,7 +12,7 @@ export interface NodeDatabaseStats {
   readonly keys: number;
   /** The number of pages of collections, including those of deleted collections that are not freed yet. */
   readonly pages: number;
-  /** The estimated size: u53. Up to release 0.4, it omits the writes that are not in a table yet. */
+  /** The estimated size: u53. */
   readonly bytes: number;
 }
 

@@ -60,7 +60,7 @@ function slowCommands(details: HealthReportDetailsByNode, showsArguments: boolea
 
 function unknownCommands(details: HealthReportDetailsByNode): string[] {
   const recent = [...details.values()].flatMap(({ status, unknownCommands: entries }) =>
-    entries.filter(({ timeMs }) => timeMs > (status.timeMs ?? 0) - CHART_HISTORY_MS),
+    entries.filter(({ timeMs }) => timeMs > status.timeMs - CHART_HISTORY_MS),
   );
   const names = recent.sort((a, b) => b.timeMs - a.timeMs).map(({ name }) => name);
   return [...new Set(names)].slice(0, MAX_UNKNOWN_COMMANDS).sort();

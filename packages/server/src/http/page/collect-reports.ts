@@ -46,7 +46,7 @@ export async function collectMemberHealthReports(
 /** Adds to the status how the member's clock compares with this node's. */
 function withClock(report: MemberHealthReport, askedMs: number, answeredMs: number): MemberHealthReport {
   const { details } = report;
-  if (details?.status.timeMs === undefined) return report;
+  if (details === undefined) return report;
   const clock = estimateClockOffset({ askedMs, answeredMs, remoteMs: details.status.timeMs });
   return { ...report, details: { ...details, status: { ...details.status, clock } } };
 }

@@ -49,14 +49,14 @@ export class ClusterOverviewBuilder {
     loads: ReadonlyMap<string, NodeLoadMetrics>,
   ): RingOverview {
     const { self, missing } = survey;
-    const { timeMs = 0, version, ring, changes = [] } = own;
+    const { timeMs, version, ring, changes = [] } = own;
     if (ring === undefined) return { timeMs, self, version, ...standalone(survey, own, loads) };
     const view = viewOf(survey, ring);
     const { classes } = mergePartitionLeaderReports(view);
     const down = new Set(
       ring.members.filter(({ node }) => missing.get(node) === 'unreachable').map(({ actor }) => actor),
     );
-    const led = classes.flatMap(({ leaders = [] }) => leaders).filter((leader) => !down.has(leader));
+    const led = classes.flatMap(({ leaders }) => leaders).filter((leader) => !down.has(leader));
     const nodes = nodeViews(survey, view, led, loads);
     const tasks = this.#tasks.track(timeMs, backlogsOf(survey, own, view));
     this.#leaderlessSinceMs =
@@ -134,7 +134,7 @@ function nodeViews(
   return members.map((member) => {
     const { node: name } = member;
     // A node becomes a member shortly before it first connects.
-    const isJoining = member.seats === 0 && member.gossip?.facts === undefined;
+    const isJoining = member.seats === 0 && member.gossip.facts === undefined;
     const why = isJoining && missing.get(name) === 'unreachable' ? 'starting' : missing.get(name);
     return {
       name,
@@ -143,7 +143,7 @@ function nodeViews(
       replicas: member.seats,
       keys: survey.reports.get(name)?.details?.status.engine.keys ?? null,
       leads: byLeader.get(member.actor)?.length ?? 0,
-      silentMs: member.gossip?.silentMs ?? 0,
+      silentMs: member.gossip.silentMs,
       missedWrites: replicationLagOf(name, view).writes,
       freeDiskBytes: freeDiskBytesOf(name, survey),
       load: loads.get(name) ?? null,
@@ -196,7 +196,7 @@ function backlogsOf(
   const repairs = [...reports.values()].reduce((sum, { details }) => sum + (details?.queuedRepairs ?? 0), 0);
   const { hints, leaderless } = replicationBacklogOf(view);
   const copying = [
-    ...backlog('Moving replicas', 'replicas', moves?.underWay ?? 0),
+    ...backlog('Moving replicas', 'replicas', moves.underWay),
     ...members
       .filter(({ node }) => reports.has(node))
       .flatMap(({ node, fillingSeats }) =>

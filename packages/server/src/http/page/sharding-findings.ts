@@ -19,7 +19,7 @@ export function shardingIncompatibilitiesForUser(
     return [{ databases: [db], effect, timeMs: use.atMs, example: rights.readable(db) ? '' : use.example }];
   };
   const uses = [...unshardedDatabaseUsage(node)];
-  const findings = uses.flatMap(([db, { fails, slower = null, losesAtomicity }]) => [
+  const findings = uses.flatMap(([db, { fails, slower, losesAtomicity }]) => [
     ...finding(db, 'fails', fails),
     ...finding(db, 'slower', slower),
     ...finding(db, 'loses-atomicity', losesAtomicity),
