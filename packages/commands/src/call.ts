@@ -10,7 +10,7 @@ import { LARGE_BUFFER_BYTES } from '@torc/base/large-buffers';
 import type { Clock } from '@torc/base/ports/clock';
 import { copyToSlab } from '@torc/base/slab';
 import type { TorcNode } from '@torc/node/node';
-import type { RequestId } from '@torc/ring/request';
+import { isUnsharded, type RequestId } from '@torc/ring/request';
 import type { Keyspace } from '@torc/node/store/keyspace';
 import { ValueVersionToWrite, KeyReadResultView } from '@torc/node/store/views';
 import type { AcquiredRecords } from '@torc/ring/transactions/acquired-records';
@@ -134,8 +134,6 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
   waitBatch = 0;
   /** Whether the reply must wait only until the open batch, which has the command's hint, is on the local disk. */
   wroteHint = false;
-  /** The range of the key that the command writes as a hint. WAIT counts it only once the hint is stored. */
-  hintRangeId = 0;
   /** The value that the promise of `Command.begin` resolved to. */
   result: unknown;
   /** The last exception that a command threw and that was converted to an error reply. */
@@ -171,6 +169,13 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
 
   get ringHost(): Server['ringHost'] {
     return this.server.ringHost;
+  }
+
+  /** Whether one node runs all commands of the database. */
+  isUnsharded(db: number): boolean {
+    if (this.ringHost === undefined) return true;
+    const partition = this.ringHost.leaders.partitionAt(db, 0);
+    return partition !== undefined && isUnsharded(partition);
   }
 
   /** Prepares for the next command, whose arguments are in `args`. */

@@ -210,8 +210,6 @@ export interface ReplySink {
 export interface CommandForwardingContext {
   readonly command: Command;
   readonly sink: ReplySink;
-  /** Returns the error reply that redirects the client to another node, or `undefined` to forward the command. */
-  readonly redirect: ((command: Command) => string | undefined) | undefined;
 }
 
 /**

@@ -7,7 +7,6 @@ import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { EXEC_ABORT, subscriberModeError, unknownCommand, unknownSubcommand, wrongArity } from './errors.ts';
 import { consistencyLevelOf } from './routing/levels.ts';
-import { isUnshardedDatabase } from './routing/shared-hash-range.ts';
 import type { CommandTable } from './table/command-table.ts';
 import { MAX_QUEUED_BYTES, MAX_QUEUED_COMMANDS, type Transaction } from './transaction.ts';
 
@@ -94,7 +93,7 @@ function enqueue(call: Call, command: Command, transaction: Transaction<Command>
 function mayQueue(call: Call, command: Command, db: number): boolean {
   if (command.flags.includes('no_multi')) return false;
   if (command.begin === undefined || command.mayQueue?.(call) === true) return true;
-  return command.coversDatabase === true && isUnshardedDatabase(call, db);
+  return command.coversDatabase === true && call.isUnsharded(db);
 }
 
 /**

@@ -12,9 +12,3 @@ export function keyHashesOverlap(a: KeyHashes | undefined, b: KeyHashes | undefi
   for (const key of a) if (b.has(key)) return true;
   return false;
 }
-
-export function includesAllKeyHashes(all: KeyHashes, some: KeyHashes): boolean {
-  if (typeof some === 'number') return keyHashesOverlap(all, some);
-  for (const key of some) if (!keyHashesOverlap(all, key)) return false;
-  return true;
-}

@@ -141,7 +141,11 @@ export abstract class RoutedRequest implements RoutedRequestInit {
   /** See `ForwardedCommand.firstSentStamp`. */
   firstSentStamp = 0;
 
-  /** The neighbours in the request's chain (`routing/request-chain.ts`). */
+  /**
+   * The neighbours in the request's chain (`routing/request-chain.ts`). To make the request take effect directly after
+   * another, the caller sets `previous` just before `run`. That request must be pending, or be in its `onEnd`: this one
+   * then takes its place.
+   */
   previous: RoutedRequest | undefined = undefined;
   next: RoutedRequest | undefined = undefined;
   /** The keys that the request uses, or `undefined` if they are unknown. The caller sets them before `run`. */
@@ -171,15 +175,6 @@ export abstract class RoutedRequest implements RoutedRequestInit {
 
   get mayHaveWritten(): boolean {
     return this.writes && (this.isRetry || this.at !== undefined || this.leaderless?.hasWritten === true);
-  }
-
-  /**
-   * Makes the request take effect directly after `previous`. Call it just before `run`. `previous` must be pending, or
-   * be in its `onEnd`: this request then takes its place.
-   */
-  follow(previous: RoutedRequest, timeoutMs: number): void {
-    this.previous = previous;
-    this.timeoutMs = timeoutMs;
   }
 
   /** Receives the request's outcome. Called exactly once, unless the node is shutting down. */

@@ -20,8 +20,7 @@ import { encodeForwardedCommand } from '../routing/wire-format.ts';
 import { isCommandStillBlockedReply, decodeBlockingRetryArgs } from '../routing/empty-attempt.ts';
 import { encodeErrorReply } from '../routing/reply-from-leader-result.ts';
 import { isError } from '../routing/reply-parsing.ts';
-import { routeOfCommand } from '../routing/multi-slot-route.ts';
-import { CROSS_SLOT, routingErrorReply, HashRangeOfKeysFinder } from '../routing/shared-hash-range.ts';
+import { CommandPlan, planCommand } from '../routing/plan.ts';
 import type { Session } from '../session.ts';
 import { copyKeyArg } from '../table/keys.ts';
 import { checkKeyAtLeader } from './key-check.ts';
@@ -174,22 +173,15 @@ export class BlockedCall {
       this.#begin(part);
       return tryBlockingCommandLocally(call, this.command, onResult);
     }
-    const place = new HashRangeOfKeysFinder(ringHost.leaders);
-    place.addKeys(call, this.command);
-    if (place.problem === CROSS_SLOT && routeOfCommand(call, this.command, true) === 'each-key')
-      return this.#divide(part);
-    const mayRedirect = this.#mayRedirect && !this.hasWaited && this.#parts.length === 1;
-    const role = place.roleOf(call, this.command);
-    const problem =
-      role === 'cross-slot' ? undefined : (place.problem ?? (mayRedirect ? this.#client.redirect?.() : undefined));
-    if (problem !== undefined) return this.end(routingErrorReply(call, problem));
+    const { error, rangeId, route } = planCommand(new CommandPlan(call), this.command, true);
+    if (route === 'each-key') return this.#divide(part);
+    if (route === 'refused') return this.end(error);
+    const mayRedirect = route === 'leader' && this.#mayRedirect && !this.hasWaited && this.#parts.length === 1;
+    const moved = mayRedirect ? this.#client.redirect?.() : undefined;
+    if (moved !== undefined) return this.end(moved);
+    const role = route === 'leader' ? 'command' : 'cross-slot';
     this.#begin(part);
-    tryBlockingCommandAtLeader(
-      call,
-      this.command,
-      { ringHost, rangeId: place.rangeId as number, role, session: this.#session },
-      onResult,
-    );
+    tryBlockingCommandAtLeader(call, this.command, { ringHost, rangeId, role, session: this.#session }, onResult);
   }
 
   #proceedAfter(pause: Promise<unknown>): void {

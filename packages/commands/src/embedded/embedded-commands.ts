@@ -4,7 +4,6 @@
  */
 import { CodecError, DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Level } from '@torc/base/consistency-level';
-import { isUnsharded, type RoutedRequest } from '@torc/ring/request';
 import type { Message } from '@torc/node/pubsub/message';
 import type { Reply } from '@torc/wire/resp/reply';
 import { argsFromValues, type CommandArgValues } from '../args.ts';
@@ -16,12 +15,10 @@ import { dispatch } from '../dispatch.ts';
 import { execute } from '../execute.ts';
 import { toReplyRenderer, type ReplyRenderer, renderException } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
-import { forward, targetHashRangeIdOf } from '../routing/forward.ts';
-import { mustRunOnPartitionLeaders } from '../routing/shared-hash-range.ts';
+import { CommandPlan, planCommand } from '../routing/plan.ts';
+import { mayStartAfter, OrderedCommand, PlanRunner, startPlan } from '../plan-runner.ts';
 import { Session } from '../session.ts';
 import { BlockedCall } from '../blocked-clients/blocked-call.ts';
-import { keyHashes } from '../table/keys.ts';
-import { CallOrder, type CallPlace } from './call-order.ts';
 import type { DecodingReplyBuffer } from './decoding-reply-buffer.ts';
 import type { EmbeddedHost } from './embedded-host.ts';
 import type { JsValueReplyBuffer } from './js-value-reply-buffer.ts';
@@ -47,12 +44,11 @@ export interface EmbeddedCaller {
 
 /** A call of `ask`. */
 interface Asked {
-  readonly call: Call;
-  readonly command: Command;
+  readonly plan: CommandPlan;
   readonly caller: EmbeddedCaller;
-  readonly order: CallOrder;
+  readonly runner: PlanRunner;
   /** Absent unless this call or an earlier one has had to wait. */
-  place: CallPlace | undefined;
+  place: OrderedCommand | undefined;
   /** Reruns the command, if the writes that it has read are rolled back. */
   readonly again: () => Reply | Promise<Reply>;
 }
@@ -65,10 +61,10 @@ export class EmbeddedCommands {
    */
   readonly #reply: JsValueReplyBuffer | DecodingReplyBuffer;
   /**
-   * A `Call` object that the next command can reuse. A command that has to wait takes this object with it, so the next
-   * command allocates a new one.
+   * A plan and its `Call`, which the next command can reuse. A command that has to wait takes them with it, so the next
+   * command allocates new ones.
    */
-  #reusableCall: Call | undefined;
+  #reusablePlan: CommandPlan | undefined;
 
   constructor(server: EmbeddedHost, reply: JsValueReplyBuffer | DecodingReplyBuffer) {
     this.#server = server;
@@ -77,7 +73,7 @@ export class EmbeddedCommands {
 
   /**
    * Runs a command, and returns its reply, which may be an error reply. A `Refusal`
-   * or disk error on this node is thrown instead. Calls with the same `order` take effect in order on each key.
+   * or disk error on this node is thrown instead. Calls with the same `runner` take effect in order on each key.
    *
    * The result is a promise only if the command has to wait. If the node is killed meanwhile, that promise never
    * settles.
@@ -87,10 +83,11 @@ export class EmbeddedCommands {
     db: number,
     level: Level | undefined,
     caller: EmbeddedCaller,
-    order: CallOrder = new CallOrder(),
+    runner: PlanRunner = new PlanRunner(),
   ): Reply | Promise<Reply> {
-    const args = argsFromValues(words, this.#reusableCall?.args);
-    const call = (this.#reusableCall ??= new Call(this.#server, new Session(this.#reply), args));
+    const args = argsFromValues(words, this.#reusablePlan?.call.args);
+    const plan = (this.#reusablePlan ??= new CommandPlan(new Call(this.#server, new Session(this.#reply), args)));
+    const { call } = plan;
     const { session } = call;
     session.db = db;
     session.readLevel = level;
@@ -100,51 +97,53 @@ export class EmbeddedCommands {
     call.begin();
     const command = dispatch(call, this.#server.table);
     if (command === undefined) return this.#reply.take();
-    const again = (): Reply | Promise<Reply> => this.ask(words, db, level, caller, order);
-    const asked: Asked = { call, command, caller, order, place: undefined, again };
-    return order.isEmpty ? this.#start(asked) : this.#startInOrder(asked);
+    const again = (): Reply | Promise<Reply> => this.ask(words, db, level, caller, runner);
+    planCommand(plan, command);
+    const asked: Asked = { plan, caller, runner, place: undefined, again };
+    const previous = runner.predecessorOf(plan);
+    if (previous === undefined) return this.#start(asked);
+    const place = placeOf(asked, previous);
+    return mayStartAfter(plan, previous) ? this.#start(asked) : this.#defer(asked, place);
   }
 
-  #startInOrder(asked: Asked): Reply | Promise<Reply> {
-    const { call, caller, command, order } = asked;
-    const place = placeOf(asked);
-    const mayFollow = (previous: RoutedRequest): boolean => mayFollowRequest(call, command, previous);
-    if (place.mayStart({ mayFollow })) return this.#start(asked);
-    this.#reusableCall = undefined;
+  #defer(asked: Asked, place: OrderedCommand): Promise<Reply> {
+    const { caller, plan, runner } = asked;
+    this.#reusablePlan = undefined;
     return new Promise((resolve) => {
-      const settle = (run: () => Reply | Promise<Reply>): void => resolve(new Promise((inner) => inner(run())));
+      let isDeferred = true;
       const start = (): Reply | Promise<Reply> => {
         caller.check();
-        call.begin();
+        plan.call.begin();
         return this.#start(asked);
       };
-      place.deferred = { mayFollow, start: () => settle(start) };
-      caller.whenInterrupted(() => {
-        if (place.deferred === undefined) return;
-        order.end(place);
-        // `check` throws now.
-        settle(start);
-      });
+      const settle = (): void => {
+        if (!isDeferred) return;
+        isDeferred = false;
+        resolve(new Promise<Reply>((inner) => inner(start())).finally(() => leave(asked)));
+      };
+      runner.defer(place, plan, settle);
+      // `check` throws then.
+      caller.whenInterrupted(settle);
     });
   }
 
   #start(asked: Asked): Reply | Promise<Reply> {
-    const { call, caller, command } = asked;
+    const { caller, plan } = asked;
+    const { call, command } = plan;
     const timeoutMs = isBlockingCommand(command) ? blockingTimeoutMsOf(command, call.args) : undefined;
     if (isBlockingCommand(command) && timeoutMs !== undefined) {
       // It may be waiting for a later call.
       leave(asked);
       return this.#block(call, command, timeoutMs, caller);
     }
-    const isRouted =
-      command.publishes !== true && (command.onRing !== undefined || mustRunOnPartitionLeaders(call, command));
-    if (call.ringHost === undefined || !isRouted) return this.#run(asked);
-    return this.#runOnRing(asked, call.ringHost).finally(() => leave(asked));
+    if (plan.route === 'here') return this.#run(asked);
+    return this.#runOnRing(asked, call.ringHost as RingAccess).finally(() => leave(asked));
   }
 
   /** Runs a command on this node. On a standalone node, the reply waits until the writes that it needs are durable. */
   #run(asked: Asked): Reply | Promise<Reply> {
-    const { call, caller, command } = asked;
+    const { caller } = asked;
+    const { call, command } = asked.plan;
     let waiting: WaitingCall | undefined;
     try {
       waiting = attempt(call, command);
@@ -152,7 +151,7 @@ export class EmbeddedCommands {
       if (waiting === undefined) leave(asked);
     }
     if (waiting === undefined) return this.#takeReply(asked);
-    this.#reusableCall = undefined;
+    this.#reusablePlan = undefined;
     placeOf(asked);
     const reply = waiting.repeat(() => {
       caller.check();
@@ -165,7 +164,7 @@ export class EmbeddedCommands {
     return reply.finally(() => leave(asked));
   }
 
-  #takeReply({ again, call, caller, command }: Asked): Reply | Promise<Reply> {
+  #takeReply({ again, caller, plan: { call, command } }: Asked): Reply | Promise<Reply> {
     const reply = this.#reply.take();
     const messages = takeMessages(call);
     const { failure } = call;
@@ -182,7 +181,7 @@ export class EmbeddedCommands {
 
   /** Runs a blocking command. It stops waiting when the caller's deadline passes, or when the caller aborts. */
   #block(call: Call, command: BlockingCommand, timeoutMs: number, caller: EmbeddedCaller): Promise<Reply> {
-    this.#reusableCall = undefined;
+    this.#reusablePlan = undefined;
     caller.mayHaveTakenEffect = true;
     return new Promise((resolve) => {
       const blocked = new BlockedCall(call, command, timeoutMs, {
@@ -205,28 +204,28 @@ export class EmbeddedCommands {
   }
 
   async #runOnRing(asked: Asked, ringHost: RingAccess): Promise<Reply> {
-    const { call, caller, command } = asked;
+    const { caller, plan } = asked;
+    const { call, command } = plan;
     const place = placeOf(asked);
-    this.#reusableCall = undefined;
+    this.#reusablePlan = undefined;
     const { clock } = this.#server;
     const pause = ringHost.leaders.pauseOf(call.db);
     if (pause !== undefined) {
       await pause;
       caller.check();
+      planCommand(plan, command);
     }
     const leftMs = caller.leftMs - Math.min(DEADLINE_MARGIN_MS, caller.leftMs / 2);
-    const ring = ringHost.ring.withDeadline(leftMs);
     call.origin.deadlineMs = clock.monotonicMs() + leftMs;
     caller.mayHaveTakenEffect = true;
     caller.whenInterrupted(() => withdrawRequestsOf(call));
     try {
-      const render = await (command.onRing?.(call, ring, ringHost) ??
-        new Promise<ReplyRenderer>((resolve) => {
-          forward(call, ringHost, command, {
-            order: (request) => addToChain(request, place, command),
-            settle: (reply) => resolve(toReplyRenderer(reply)),
-          });
-        }));
+      const render = await new Promise<ReplyRenderer>((resolve, reject) => {
+        startPlan(plan, ringHost, {
+          order: (request) => place.order(request),
+          settle: (reply) => resolve(toReplyRenderer(reply)),
+        })?.then(undefined, reject);
+      });
       render(this.#reply);
     } catch (error) {
       this.#reply.truncate(0);
@@ -243,12 +242,9 @@ export class EmbeddedCommands {
   }
 }
 
-/** A read of all keys, such as SCAN, has no key, so it neither waits for other calls nor delays them. */
-function placeOf(asked: Asked): CallPlace {
-  const { args, db } = asked.call;
-  const { command } = asked;
-  const mayUseAnyKey = (command.writes || command.script !== undefined) && command.comesAfterAll?.(args) === true;
-  return (asked.place ??= asked.order.join(mayUseAnyKey ? undefined : keyHashes(command, args, db)));
+function placeOf(asked: Asked, previous?: OrderedCommand): OrderedCommand {
+  if (asked.place === undefined) asked.runner.add((asked.place = new OrderedCommand()), asked.plan, previous);
+  return asked.place;
 }
 
 /** The call must have its session to itself. */
@@ -257,27 +253,8 @@ function withdrawRequestsOf({ ringHost, session }: Call): void {
   ringHost?.leaders.onClientLeft();
 }
 
-function leave({ order, place }: Asked): void {
-  if (place !== undefined) order.end(place);
-}
-
-function mayFollowRequest(call: Call, command: Command, previous: RoutedRequest): boolean {
-  const { db, ringHost } = call;
-  if (ringHost === undefined || previous.role !== 'command' || !ringHost.leaders.mayFollow(previous)) return false;
-  if (command.blocking !== undefined || ringHost.leaders.pauseOf(db) !== undefined) return false;
-  // In a sharded database, a script without declared keys may be sent on to another leader.
-  const isGuess = previous.keys === undefined || command.comesAfterAll?.(call.args) === true;
-  if ((isGuess && !isUnsharded(previous.rangeId)) || !mustRunOnPartitionLeaders(call, command)) return false;
-  return targetHashRangeIdOf(call, ringHost, command) === previous.rangeId;
-}
-
-/** A second request of the command, such as a script with its source, takes the place of the first. */
-function addToChain(request: RoutedRequest, place: CallPlace, { script }: Command): void {
-  const previous = place.request ?? place.previous;
-  if (previous !== undefined && (!previous.isFinished || previous.next !== undefined)) request.follow(previous, 0);
-  // In an unsharded database, a script may use keys that it does not declare.
-  if (script === undefined || !isUnsharded(request.rangeId)) request.keys = place.keys;
-  place.request = request;
+function leave({ place, runner }: Asked): void {
+  if (place !== undefined) runner.end(place);
 }
 
 function attempt(call: Call, command: Command, resumed?: WaitingCall): WaitingCall | undefined {

@@ -17,7 +17,7 @@ import { recordWholeDatabaseCommandUse } from '../routing/multi-slot-use.ts';
 import { replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { isError, firstLineOf } from '../routing/reply-parsing.ts';
 import { sendCallToLeaders } from '../routing/send.ts';
-import { isUnshardedDatabase, unroutableError } from '../routing/shared-hash-range.ts';
+import { unroutableError } from '../routing/shared-hash-range.ts';
 import { runTimeSlicedSteps, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import { OK_REPLY, type CommandTableRow } from '../table/row.ts';
 
@@ -79,8 +79,7 @@ export function aclReadableKeyFilter({ db, origin, server, session }: Call): Key
 /** Aborts a forwarded command if its database has been sharded since it was sent. */
 export function requireUnshardedDatabase(call: Call): void {
   const { db, ringHost } = call;
-  if (ringHost !== undefined && !isUnshardedDatabase(call, db))
-    throw new TorcLimitError(unroutableError(ringHost.leaders, db));
+  if (ringHost !== undefined && !call.isUnsharded(db)) throw new TorcLimitError(unroutableError(ringHost.leaders, db));
 }
 
 /**
@@ -94,7 +93,7 @@ export function runAtDatabaseLeader(
   name: 'DBSIZE' | 'FLUSHDB',
 ): Promise<Uint8Array | undefined> {
   const rangeId = ringHost.leaders.rangeIdAt(db, 0);
-  if (rangeId === undefined || !isUnshardedDatabase(call, db)) return Promise.resolve(undefined);
+  if (rangeId === undefined || !call.isUnsharded(db)) return Promise.resolve(undefined);
   const request = { rangeId, body: encodeWholeDatabaseCall(argsFromValues([name]), db) };
   return new Promise((resolve) => {
     sendCallToLeaders(call, ringHost, [request], { writes: name === 'FLUSHDB', databases: () => [db] }, ([outcome]) =>

@@ -30,7 +30,7 @@ const spublish: CommandTableRow = {
 
 function send(call: Call, kind: Message['kind']): void {
   const { node, reply, session } = call;
-  // On a ring, a queued PUBLISH runs after the commit, and must not fail then. `forwardExec` has checked the total.
+  // On a ring, a queued PUBLISH runs after the commit, and must not fail then. `TransactionPlan` checks the total.
   const isNested = call.transaction !== undefined || session.isScript;
   requirePublishable(call, isNested ? session.outbox.messageBytes : 0);
   const message = { kind, channel: call.copy(1), payload: call.copy(2) };

@@ -5,23 +5,22 @@
 import { assert } from '@torc/base/assert';
 import { ringPositionOf } from '@torc/base/position';
 import { argsFromValues, copyArgs } from '../args.ts';
-import type { Call } from '../call.ts';
-import type { Command } from '../command.ts';
+import type { ReplySink } from '../command.ts';
 import { WRONG_TYPE } from '../errors.ts';
 import { withReplyMemoryAccounting, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { runCommand } from '../run-command.ts';
 import { keyArguments } from '../table/keys.ts';
+import type { CommandPlan } from './plan.ts';
 import { encodeForwardedCommand } from './wire-format.ts';
 import { replyFromLeaderResult } from './reply-from-leader-result.ts';
 import { bulkStringOf, firstLineOf, isError } from './reply-parsing.ts';
 import { type HashRangeRequest, sendCallToLeaders } from './send.ts';
 
 export function fetchKeysAndRunLocally(
-  outer: Call,
+  { call: outer, command }: CommandPlan,
   ringHost: RingAccess,
-  command: Command,
-  settle: (render: ReplyRenderer) => void,
+  sink: ReplySink,
 ): void {
   const call = outer.nested(copyArgs(outer.args), outer.db);
   const keys = keyArguments(command, call.args);
@@ -34,7 +33,7 @@ export function fetchKeysAndRunLocally(
   sendCallToLeaders(call, ringHost, requests, { writes: false }, (outcomes) => {
     const replies = outcomes.map(replyFromLeaderResult);
     const failed = replies.find((reply) => isError(reply) && firstLineOf(reply) !== WRONG_TYPE);
-    if (failed !== undefined) return settle((reply) => reply.raw(failed));
+    if (failed !== undefined) return sink.settle((reply) => reply.raw(failed), 0, call);
     call.reads = new Map(
       replies.flatMap((value, i) => (isError(value) ? [] : [[keys[i] as number, bulkStringOf(value)]])),
     );
@@ -43,6 +42,6 @@ export function fetchKeysAndRunLocally(
       runCommand(call, command);
     };
     const heldBytes = replies.reduce((sum, { length }) => sum + length, 0);
-    settle(withReplyMemoryAccounting(heldBytes, run));
+    sink.settle(withReplyMemoryAccounting(heldBytes, run), 0, call);
   });
 }

@@ -31,7 +31,6 @@ import {
   routeWithAllKeys,
   runsInSplitTransaction,
 } from './multi-slot-route.ts';
-import { isUnshardedDatabase } from './shared-hash-range.ts';
 import { haveOneTagPrefix, keyAt, slotAt, SlotComparison } from './slot-comparison.ts';
 import { UseDescription } from './use-description.ts';
 
@@ -64,7 +63,7 @@ function recordCommand(call: Call, command: Command): void {
   const { args, db, node } = call;
   // WATCH matters only as part of its transaction.
   if (command.skipsQueue === true || !mayHaveSeveralKeys(command, args) || call.origin.isWoken) return;
-  if (haveOneTagPrefix(command, args) || !isUnshardedDatabase(call, db)) return;
+  if (haveOneTagPrefix(command, args) || !call.isUnsharded(db)) return;
   const { differing } = new SlotComparison().addKeys(command, args);
   if (differing === undefined) return;
   // A flush deletes these keys itself, and works in both layouts.
@@ -115,7 +114,7 @@ export class ScriptCrossSlotTracker {
 
   /** `call` is that of the script. Returns `undefined` if the script need not be examined. */
   static of(call: Call, script: RunningScript): ScriptCrossSlotTracker | undefined {
-    return isUnshardedDatabase(call, call.db) ? new ScriptCrossSlotTracker(call, script) : undefined;
+    return call.isUnsharded(call.db) ? new ScriptCrossSlotTracker(call, script) : undefined;
   }
 
   private constructor(call: Call, script: RunningScript) {
@@ -163,7 +162,7 @@ function recordTransaction(call: Call, transaction: Transaction<Command> | undef
   if (transaction === undefined || !transaction.isOpen || transaction.hasFailed) return;
   const { queue, watched } = transaction;
   // Each command of a forwarded transaction has its own database.
-  if (!isUnshardedDatabase(call, watched[0]?.key.bucket ?? queue[0]?.db ?? call.db)) return;
+  if (!call.isUnsharded(watched[0]?.key.bucket ?? queue[0]?.db ?? call.db)) return;
   // On a standalone node, a transaction may use several databases.
   const slots: (SlotComparison | undefined)[] = [];
   for (const { key } of watched) (slots[key.bucket] ??= new SlotComparison()).add(key);

@@ -54,9 +54,13 @@ export function sendFlushToLeaders(
   return new Promise((resolve) => sendRequestsToLeaders(ringHost.leaders, settings, requests, resolve));
 }
 
-export function requestSettingsOf(call: Call, { ring }: RingAccess, asked: LevelTraits): ForwardedRequestSettings {
-  const deadlineMs = call.origin.deadlineMs ?? ring.monotonicMs() + ring.options.deadlineMs;
+function requestSettingsOf(call: Call, ringHost: RingAccess, asked: LevelTraits): ForwardedRequestSettings {
+  const deadlineMs = deadlineOf(call, ringHost);
   return { session: call.session, writes: asked.writes, level: consistencyLevelOf(call, asked), deadlineMs };
+}
+
+export function deadlineOf({ origin }: Call, { ring }: RingAccess): number {
+  return origin.deadlineMs ?? ring.monotonicMs() + ring.options.deadlineMs;
 }
 
 /** The settings of a forwarded command. If the command is split among several leaders, every request uses them. */

@@ -1,11 +1,10 @@
-/** Decides whether a command is forwarded, and whether all of its keys have the same leader. */
+/** Decides whether all keys of a command have the same leader. */
 import { slotOf } from '@torc/base/position';
 import { isUnsharded, type RouterApi } from '@torc/ring/request';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CROSS_DATABASE_ERROR } from '../errors.ts';
 import { keyArguments, singleKeyArgIndex } from '../table/keys.ts';
-import { canRunAcrossSlots } from '../cross-slot/support.ts';
 
 /** Clients receive this text through `routingErrorReply`. */
 export const CROSS_SLOT = "CROSSSLOT Keys in request don't hash to the same slot: give them the same hash tag";
@@ -33,19 +32,6 @@ export function unroutableError(leaders: RouterApi, db: number): string {
     : `UNAVAILABLE the layout of database ${db} is changing: try again, and run torc db if this persists`;
 }
 
-/** Whether one node runs all commands of the database. */
-export function isUnshardedDatabase({ ringHost }: Call, db: number): boolean {
-  if (ringHost === undefined) return true;
-  const partition = ringHost.leaders.partitionAt(db, 0);
-  return partition !== undefined && isUnsharded(partition);
-}
-
-/** Whether this call must run on the leaders of its keys. */
-export function mustRunOnPartitionLeaders(call: Call, command: Command): boolean {
-  if (call.ringHost === undefined || command.onRing !== undefined) return false;
-  return command.isForwarded?.(call) ?? (command.keys[0] > 0 || keyArguments(command, call.args).length > 0);
-}
-
 /**
  * Finds the hash range of the one partition that contains all given keys. In a sharded database the keys must
  * also share a slot, because keys in different slots may be separated when partitions split.
@@ -56,16 +42,16 @@ export class HashRangeOfKeysFinder {
   problem: string | undefined;
   /** The ring position of the first key. */
   position = 0;
-  readonly #leaders: RouterApi;
+  readonly leaders: RouterApi;
 
   constructor(leaders: RouterApi) {
-    this.#leaders = leaders;
+    this.leaders = leaders;
   }
 
   addPosition(bucket: number, position: number): void {
-    const rangeId = this.#leaders.rangeIdAt(bucket, position);
+    const rangeId = this.leaders.rangeIdAt(bucket, position);
     if (rangeId === undefined) {
-      this.problem ??= unroutableError(this.#leaders, bucket);
+      this.problem ??= unroutableError(this.leaders, bucket);
     } else if (this.rangeId === undefined) {
       this.rangeId = rangeId;
       this.position = position;
@@ -93,11 +79,6 @@ export class HashRangeOfKeysFinder {
       // The other keys are in the same database, and so in the same range if that is unsharded.
       if (isUnsharded(this.rangeId as number)) return;
     }
-  }
-
-  /** The role of the request for a call whose keys have been added. With `cross-slot`, `problem` does not apply. */
-  roleOf(call: Call, command: Command): 'command' | 'cross-slot' {
-    return isCrossSlotProblem(this.problem) && canRunAcrossSlots(call, command) ? 'cross-slot' : 'command';
   }
 
   #addArgument({ args, db, keyspace }: Call, arg: number): void {

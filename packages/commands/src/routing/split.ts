@@ -8,13 +8,12 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { asciiBytes, printableText } from '@torc/base/bytes';
 import { stripNothingWasWrittenClause } from '@torc/base/errors';
 import { ringPositionOf } from '@torc/base/position';
-import type { RouterApi } from '@torc/ring/request';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { keyArguments } from '../table/keys.ts';
 import { isSplitByKeys } from './multi-slot-route.ts';
-import { HashRangeOfKeysFinder, CROSS_SLOT } from './shared-hash-range.ts';
+import { CROSS_SLOT, type HashRangeOfKeysFinder } from './shared-hash-range.ts';
 import { elementByteRanges, isError, firstLineOf } from './reply-parsing.ts';
 
 /** The portion of a multi-key command that is sent to one leader. */
@@ -29,17 +28,15 @@ const NAMED_KEYS = 8;
 const SHOWN_BYTES = 64;
 
 /**
- * Splits a call into parts, or returns an error reply. Throws a `Refusal` if one invalid key fails the whole command.
+ * Splits a call whose keys are in `place`, or returns an error reply. Throws a `Refusal` if one invalid key fails the
+ * whole command.
  */
 export function splitByPartition(
   call: Call,
   command: Command,
-  leaders: RouterApi,
+  { leaders, problem, rangeId }: HashRangeOfKeysFinder,
 ): readonly PerLeaderCommandPart[] | string {
   const { args, db } = call;
-  const place = new HashRangeOfKeysFinder(leaders);
-  place.addKeys(call, command);
-  const { rangeId, problem } = place;
   if (rangeId === undefined) return problem ?? CROSS_SLOT;
   if (problem === undefined) return [{ rangeId, picks: undefined }];
   const step = command.keys[2];

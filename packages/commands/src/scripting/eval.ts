@@ -1,7 +1,6 @@
 /** EVAL, EVALSHA and FCALL, and their read-only forms (`docs/internals/scripts.md`). */
 import { copyArgs, parseInt64Arg } from '../args.ts';
 import type { CommandTableRow } from '../table/row.ts';
-import { forwardScript } from './forward-script.ts';
 import { runScriptOnMainThread } from './inline-run.ts';
 import type { ScriptCommand } from './invocation.ts';
 import { keysLockedByScript } from './script-allowed-key-scope.ts';
@@ -28,10 +27,8 @@ function scriptRow(name: string, since: string, script: keyof typeof SYNTAX, sum
     syntax: `${SYNTAX[script]} numkeys:integer [key ...] [arg ...]`,
     isHintable: false,
     isSeparable: false,
-    isForwarded: () => true,
     // A script without declared keys may use any key, so no other command of its pipeline may overtake it.
     comesAfterAll: (args) => parseInt64Arg(args, 2) === 0,
-    forward: forwardScript,
     run: (call) => runScriptOnMainThread(call, command),
     longWork(outer) {
       const args = copyArgs(outer.args);

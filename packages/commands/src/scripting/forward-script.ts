@@ -6,92 +6,51 @@
  * declared keys is first sent to the leader of slot 0, and again to the right leader if it uses a key of another slot.
  * In both cases the first attempt has written nothing.
  */
-import { type RouterApi, type RoutedRequestInit, type RequestOutcome, RoutedRequest } from '@torc/ring/request';
-import { argText, type CommandArgs } from '../args.ts';
+import type { RequestOutcome } from '@torc/ring/request';
+import { argText } from '../args.ts';
 import type { Call } from '../call.ts';
-import type { CallArgsAndSession, Command, CommandForwardingContext, ReplySink } from '../command.ts';
-import { renderError, withReplyMemoryAccounting, withPubSubMessages, type ReplyRenderer } from '../render.ts';
+import type { Command, ReplySink } from '../command.ts';
+import { renderError } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
-import { readLevelIn, writeLevelIn } from '../routing/levels.ts';
-import {
-  decodeArgs,
-  ForwardedCommandReader,
-  hasPubSubMessages,
-  replyBytesOfLeaderResult,
-  encodeScriptCall,
-  leaderExecutionTimeUsOf,
-} from '../routing/wire-format.ts';
-import { copyCallArgsWithSession } from '../routing/forward.ts';
-import { messagesPublishedOnLeader, replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
+import { readLevelIn } from '../routing/levels.ts';
+import { ForwardedCommandReader, encodeScriptCall } from '../routing/wire-format.ts';
+import { type ClientRedirectReplyCallback, ForwardedCall, refuse, type RequestTarget } from '../routing/forward.ts';
+import type { CommandPlan } from '../routing/plan.ts';
+import { replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
 import { firstLineOf } from '../routing/reply-parsing.ts';
 import {
   type ForwardedScriptSource,
   SCRIPT_RESEND_REPLY_PREFIX,
   type ForwardedScriptContext,
 } from '../routing/script-context.ts';
-import { recordWriteForWaitCommand } from '../routing/send.ts';
-import { routingErrorReply, HashRangeOfKeysFinder, unroutableError } from '../routing/shared-hash-range.ts';
-import type { Session } from '../session.ts';
+import { unroutableError } from '../routing/shared-hash-range.ts';
 import type { QueuedTransactionCall } from '../table/keys.ts';
 import { type ResolvedScript, resolveScript } from './invocation.ts';
 import { MAX_SOURCE_BYTES } from './lua/interpreter.ts';
-import type { ScriptingState } from './scripts.ts';
 import { scriptAclAccountOf } from './script-command-runner.ts';
 
 const NO_PROGRAMS: readonly ForwardedScriptSource[] = [];
 
-export function forwardScript(
-  call: Call,
-  { leaders, ring }: RingAccess,
-  { command, redirect, sink }: CommandForwardingContext,
-): void {
-  const { args, db, session } = call;
+export function forwardScript(plan: CommandPlan, sink: ReplySink, redirect?: ClientRedirectReplyCallback): void {
+  const { call, command, route } = plan;
+  const { args, db } = call;
   const script = resolveScript(call, command);
-  const place = new HashRangeOfKeysFinder(leaders);
-  place.addKeys(call, command);
-  const role = place.roleOf(call, command);
-  const refusal =
-    role === 'cross-slot' ? undefined : (place.problem ?? (script.keyCount > 0 ? redirect?.(command) : undefined));
-  const rangeId = place.rangeId ?? leaders.rangeIdAt(db, place.position);
-  if (refusal !== undefined || rangeId === undefined) {
-    return sink.settle(
-      renderError(routingErrorReply(call, refusal ?? unroutableError(leaders, db))),
-      0,
-      copyCallArgsWithSession(call),
-    );
-  }
+  if (route === 'refused') return refuse(call, sink, plan.error);
+  const moved = route === 'leader' && script.keyCount > 0 ? redirect?.(command) : undefined;
+  if (moved !== undefined) return refuse(call, sink, moved);
   const body = encodeScriptCall(args, db, call.reply.protocol, {
-    position: place.position,
+    position: plan.position,
     isGuess: script.keyCount === 0,
     isScriptImplied: command.script === 'sha',
     user: userOf(call),
     programs: command.script === 'function' ? [named(script, '')] : NO_PROGRAMS,
   });
-  const writes = command.writes && !script.isReadOnly;
-  const level = writes ? writeLevelIn(call, db) : readLevelIn(call, db);
-  const head = { rangeId, body, writes, level, client: session.id, role, caller: session, budget: sink.budget };
-  const deadlineMs = call.origin.deadlineMs ?? session.lastInputMs + ring.options.deadlineMs;
-  const request = new ForwardedScript(head, deadlineMs, {
-    leaders,
-    script,
-    session,
-    sink,
-    scripts: call.server.scripts,
-  });
-  sink.order?.(request);
-  leaders.run(request);
-}
-
-/** Whether a script's declared keys are in several slots, or it has used several slots in an earlier call here. */
-export function mayScriptCrossSlots(call: Call, { leaders }: RingAccess, command: Command): boolean {
-  const { cache, crossingSlots, libraries } = call.server.scripts;
-  const place = new HashRangeOfKeysFinder(leaders);
-  place.addKeys(call, command);
-  if (place.problem !== undefined || crossingSlots === undefined) return place.problem !== undefined;
-  const text = argText(call.args, 1);
-  const named = command.script === 'function' ? libraries.find(text) : undefined;
-  const program = command.script === 'sha' ? cache.find(text.toLowerCase()) : (named ?? cache.findBySource(text));
-  return program !== undefined && crossingSlots.has(program);
+  if (script.isReadOnly) plan.level = readLevelIn(call, db);
+  const request = new ForwardedScript(script, plan, sink, body);
+  if (route === 'cross-slot') request.role = route;
+  // In an unsharded database, a script may use keys that it does not declare.
+  if (!plan.isUnsharded && !plan.isBarrier) request.keys = plan.keys;
+  request.send();
 }
 
 /**
@@ -151,58 +110,31 @@ function userOf(call: Call): string {
   return account === undefined ? '' : call.server.scripts.callers.encode(account);
 }
 
-interface Sender {
-  readonly leaders: RouterApi;
-  readonly script: ResolvedScript;
-  readonly session: Session;
-  readonly sink: ReplySink;
-  readonly scripts: Pick<ScriptingState, 'crossingSlots'>;
-}
+/** One attempt to run a script at a leader. */
+class ForwardedScript extends ForwardedCall {
+  readonly #script: ResolvedScript;
 
-/** One attempt to run a script at a leader. Its arguments are kept encoded, and decoded only on demand. */
-class ForwardedScript extends RoutedRequest implements CallArgsAndSession {
-  readonly #sender: Sender;
-
-  constructor(head: RoutedRequestInit, deadlineMs: number, sender: Sender) {
-    super(head, deadlineMs);
-    this.#sender = sender;
+  constructor(script: ResolvedScript, target: RequestTarget, sink: ReplySink, body: Uint8Array) {
+    super(target, sink, body, !script.isReadOnly);
+    this.#script = script;
   }
 
-  get args(): CommandArgs {
-    return decodeArgs(this.body);
-  }
-
-  get session(): Session {
-    return this.#sender.session;
-  }
-
-  onEnd(outcome: RequestOutcome): void {
-    const { script, scripts, session, sink } = this.#sender;
-    if (this.role === 'cross-slot') (scripts.crossingSlots ??= new WeakSet()).add(script.program);
+  override onEnd(outcome: RequestOutcome): void {
+    const { scripts } = this.call.server;
+    if (this.role === 'cross-slot') (scripts.crossingSlots ??= new WeakSet()).add(this.#script.program);
     if (
       outcome.outcome === 'answered' &&
       outcome.reply.bytes[outcome.reply.start] === SCRIPT_RESEND_REPLY_PREFIX.charCodeAt(0)
     ) {
-      return this.#resend(firstLineOf(replyFromLeaderResult(outcome)));
-    }
-    if (this.writes) recordWriteForWaitCommand(session, this.rangeId, outcome);
-    if (outcome.outcome === 'answered' && !hasPubSubMessages(outcome.reply)) {
-      sink.settle(replyBytesOfLeaderResult(outcome.reply), leaderExecutionTimeUsOf(outcome.reply), this);
-    } else this.#settleWithRender(outcome);
-  }
-
-  #settleWithRender(outcome: RequestOutcome): void {
-    const { session, sink } = this.#sender;
-    const reply = replyFromLeaderResult(outcome);
-    const render: ReplyRenderer = withReplyMemoryAccounting(reply.length, (into) => into.raw(reply));
-    render.hasFailed = outcome.outcome !== 'answered';
-    const tookUs = outcome.outcome === 'answered' ? leaderExecutionTimeUsOf(outcome.reply) : 0;
-    sink.settle(withPubSubMessages(render, session.outbox, messagesPublishedOnLeader(outcome)), tookUs, this);
+      this.#resend(firstLineOf(replyFromLeaderResult(outcome)));
+    } else super.onEnd(outcome);
   }
 
   /** A leader can ask for each of the two things only once. */
   #resend(wanted: string): void {
-    const { leaders, script, sink } = this.#sender;
+    const { call, command, level, sink } = this;
+    const { leaders } = call.ringHost as RingAccess;
+    const script = this.#script;
     const reader = new ForwardedCommandReader(this.body);
     const db = reader.varint();
     const context = amended(reader.context as ForwardedScriptContext, wanted, script);
@@ -213,11 +145,11 @@ class ForwardedScript extends RoutedRequest implements CallArgsAndSession {
       return sink.settle(renderError(problem), 0, this);
     }
     const body = encodeScriptCall(this.args, db, reader.protocol, context);
-    const { writes, level, client, role, caller, budget } = this;
-    const head = { rangeId, body, writes, level, client, role, caller, budget };
-    const request = new ForwardedScript(head, this.deadlineMs, this.#sender);
-    sink.order?.(request);
-    leaders.run(request);
+    const request = new ForwardedScript(script, { call, command, level, rangeId }, sink, body);
+    request.deadlineMs = this.deadlineMs;
+    request.role = this.role;
+    request.keys = this.keys;
+    request.send();
   }
 }
 

@@ -1,5 +1,4 @@
 /** Finds the program that a call of EVAL, EVALSHA or FCALL names, and checks that the call may run it. */
-import { isUnsharded } from '@torc/ring/request';
 import { argText, type CommandArgs, NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
@@ -35,7 +34,7 @@ export function resolveScript(call: Call, { script, writes }: ScriptCommand): Re
   const flags = scripts.flagsOf(program, functionName);
   if (flags === undefined) return { program, functionName, keyCount, isReadOnly: !writes };
   const needsUnshardedDatabase = flags.includes('no-cluster');
-  if (needsUnshardedDatabase && isSharded(call)) {
+  if (needsUnshardedDatabase && !call.isUnsharded(call.db)) {
     throw new TorcLimitError("ERR Can not run script on cluster, 'no-cluster' flag is set.");
   }
   const isReadOnly = flags.includes('no-writes');
@@ -122,9 +121,4 @@ function sent({ origin, server }: Call, field: 'name' | 'sha', wanted: string): 
   if (program.sha !== named.sha) throw new ScriptResendNeededError('source');
   cache.add(program, 'eval');
   return program;
-}
-
-function isSharded({ db, ringHost }: Call): boolean {
-  const partition = ringHost?.leaders.partitionAt(db, 0);
-  return partition !== undefined && !isUnsharded(partition);
 }

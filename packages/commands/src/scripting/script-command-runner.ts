@@ -21,7 +21,6 @@ import { supportsCrossSlotCommands } from '../cross-slot/support.ts';
 import { requireForwardedReplySizeLimit } from '../routing/forwarded-reply.ts';
 import { routeWithAllKeys } from '../routing/multi-slot-route.ts';
 import { ScriptCrossSlotTracker } from '../routing/multi-slot-use.ts';
-import { isUnshardedDatabase } from '../routing/shared-hash-range.ts';
 import { runNestedCommand } from '../run-command.ts';
 import { Session } from '../session.ts';
 import { keyArguments } from '../table/keys.ts';
@@ -211,7 +210,7 @@ export class ScriptCommandRunner {
   #admit(command: Command): void {
     const { call } = this;
     const listsLocalKeys =
-      command.coversDatabase === true && call.origin.crossSlot === undefined && isUnshardedDatabase(call, call.db);
+      command.coversDatabase === true && call.origin.crossSlot === undefined && call.isUnsharded(call.db);
     if (needsAllKeys(call, command) && !listsLocalKeys) this.#requireRingScan(command);
     this.#scope?.require(call, command);
     if (this.trial?.hasBegun !== true) this.#use?.add(call, command);

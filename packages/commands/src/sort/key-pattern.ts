@@ -15,7 +15,7 @@ import { hashFromCollection } from '../hashes/hash-access.ts';
 import { countHitOrMiss } from '../key-access.ts';
 import { supportsCrossSlotCommands } from '../cross-slot/support.ts';
 import { recordCrossSlotSortPattern } from '../routing/multi-slot-use.ts';
-import { isUnshardedDatabase, withCrossSlotAdvice } from '../routing/shared-hash-range.ts';
+import { withCrossSlotAdvice } from '../routing/shared-hash-range.ts';
 import { copyKeyArg } from '../table/keys.ts';
 import { loadWholeString } from '../values/paged-string-reads.ts';
 
@@ -43,7 +43,7 @@ export class KeyPattern {
     this.#suffix = pattern.slice(star + 1, hasField ? arrow : undefined);
     this.#field = hasField ? ByteSpan.of(latin1Bytes(pattern.slice(arrow + 2))) : undefined;
     if (call.origin.crossSlot === undefined && !staysInSlot(call, this.#prefix)) {
-      if (isUnshardedDatabase(call, call.db)) recordCrossSlotSortPattern(call, pattern);
+      if (call.isUnsharded(call.db)) recordCrossSlotSortPattern(call, pattern);
       else if (supportsCrossSlotCommands(call, call.db)) throw new Restart({ kind: 'cross-slot' });
       else throw new TorcLimitError(withCrossSlotAdvice(call, OTHER_SLOT));
     }

@@ -17,7 +17,6 @@ import { MAX_ARGS_BEFORE_TIME_SLICING, countWorkOrRestart } from '../slicing/sli
 import { commandKeys, queuedTransactionCalls } from '../table/keys.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { Transaction } from '../transaction.ts';
-import { forwardExec } from './forward-exec.ts';
 import { longRunningTransaction } from './long-exec.ts';
 import { admitTransaction, beginQueuedCommand, markCallAsInTransaction, endQueuedCommand } from './queued-command.ts';
 import { hasWatchedKeyChanged } from './watch.ts';
@@ -60,7 +59,6 @@ const exec: CommandTableRow = {
   comesAfterAll: true,
   isHintable: false,
   isForwarded: ({ session: { transaction } }) => transaction?.isOpen === true && !transaction.mustAbort,
-  forward: forwardExec,
   places: transactionKeys,
   longWork: longRunningTransaction,
   failed: ({ session }) => (session.transaction = undefined),

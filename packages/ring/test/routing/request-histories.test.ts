@@ -88,7 +88,7 @@ class History {
       if (request.next !== undefined && this.#below(6) === 0) this.#ask(request);
     });
     request.keys = this.#below(3);
-    if (follows) request.follow(previous, 3000);
+    if (follows) Object.assign(request, { previous, timeoutMs: 3000 });
     this.requests.push(request);
     this.#coordinator.run(request, head.rangeId);
   }

@@ -1,18 +1,16 @@
 /** Passes the commands of one connection to `execute`, immediately or after a wait, or routes them to other nodes. */
-import { levelAtLeader } from '@torc/base/consistency-level';
 import {
   type BlockingCommand,
   isBlockingCommand,
   blockingTimeoutMsOf,
 } from '@torc/commands/blocking-specs/wait-condition';
-import type { Call } from '@torc/commands/call';
 import type { Command, CommandStep } from '@torc/commands/command';
 import type { CommandWait, WaitingCall } from '@torc/commands/command-waits';
 import { dispatch } from '@torc/commands/dispatch';
 import { execute, requestBytesOf } from '@torc/commands/execute';
-import { beginHint, endHint } from '@torc/commands/routing/direct-hint';
-import { isLevelOfOneNode, readConsistencyLevelFor, readLevelIn, writeLevelIn } from '@torc/commands/routing/levels';
-import { HashRangeOfKeysFinder, mustRunOnPartitionLeaders } from '@torc/commands/routing/shared-hash-range';
+import { beginHint, beginLocal, endHint, endLocal } from '@torc/commands/routing/fast-path';
+import { isLevelOfOneNode } from '@torc/commands/routing/levels';
+import { CommandPlan, planCommand } from '@torc/commands/routing/plan';
 import type { RouterApi } from '@torc/ring/request';
 import type { EngineKey } from '@torc/storage/key';
 import type { RespDecoder } from '@torc/wire/resp/decoder';
@@ -44,6 +42,7 @@ export class Dispatcher {
   /** Whether keys have been prefetched, or a command has been attempted on this node, since `releaseStore`. */
   hasUsedStore = false;
   readonly #call: ServerCommandCall;
+  readonly #plan: CommandPlan;
   readonly #server: ServerInfo;
   readonly #decoder: RespDecoder;
   readonly #ring: CrossNodeCommandPipeline;
@@ -68,6 +67,7 @@ export class Dispatcher {
     listener: CommandWaitAndRetryListener,
   ) {
     this.#call = call;
+    this.#plan = new CommandPlan(call);
     this.#server = call.server;
     this.#decoder = decoder;
     this.#ring = ring;
@@ -140,7 +140,7 @@ export class Dispatcher {
   #blocks(command: BlockingCommand): boolean {
     const timeoutMs = blockingTimeoutMsOf(command, this.#call.args);
     if (timeoutMs === undefined) return false;
-    if (this.#ring.any && this.#ring.mustWaitForEarlier(command)) this.#decoder.rewind();
+    if (this.#ring.any && this.#ring.mustWaitForEarlier(planCommand(this.#plan, command))) this.#decoder.rewind();
     else if (!this.#isPaused(command)) {
       this.forgetWait();
       if (this.#server.monitors.any) this.#server.monitors.feed(this.#call, command);
@@ -151,68 +151,61 @@ export class Dispatcher {
   }
 
   #route(command: Command, local: RouterApi['local']): boolean {
+    const call = this.#call;
     const ring = this.#ring;
-    const sizeBytes = requestBytesOf(this.#call, command);
-    this.#call.node.warnOfStall(sizeBytes);
-    if (ring.any && ring.mustWaitForEarlier(command)) this.#decoder.rewind();
-    else if (!ring.followsPending && this.#beginsLocally(command, local)) {
-      const { broker } = this.#call.node;
-      broker.deferEvents();
-      const hasRun = this.#runLocally(command);
-      this.#call.origin.localScriptAt = undefined;
-      const isAnswered = hasRun && endLocal(this.#call, local);
-      broker.endDeferral(isAnswered);
-      if (isAnswered) {
-        this.#hasQueued = false;
-        return true;
-      }
-      if (hasRun) this.#forward(command, sizeBytes);
-      else local.cancel();
-    } else if (!ring.isRouted(command)) return this.#runLocally(command);
-    else if (this.#server.pauses.isOn && this.#isPaused(command)) return false;
-    else if (command.writes && !ring.followsPending && this.#beginsHint(command, sizeBytes))
-      return this.#runAsHint(command, sizeBytes);
-    else this.#forward(command, sizeBytes);
+    const sizeBytes = requestBytesOf(call, command);
+    call.node.warnOfStall(sizeBytes);
+    const plan = planCommand(this.#plan, command);
+    if (ring.any && ring.mustWaitForEarlier(plan)) {
+      this.#decoder.rewind();
+      return false;
+    }
+    if (plan.route === 'here') return this.#runLocally(command);
+    const mayRunHere = plan.hasFastPath && !ring.followsPending && this.#waiting?.step?.kind !== 'forward';
+    if (mayRunHere && beginLocal(plan, local)) return this.#runOnReplica(plan, local, sizeBytes);
+    if (this.#server.pauses.isOn && this.#isPaused(command)) return false;
+    const mayBeHint = mayRunHere && command.writes && isLevelOfOneNode(plan.level);
+    if (mayBeHint && sizeBytes <= call.node.workMemory.largeBytes && beginHint(plan))
+      return this.#runAsHint(plan, sizeBytes);
+    this.#forward(plan, sizeBytes);
     return false;
   }
 
-  #beginsHint(command: Command, sizeBytes: number): boolean {
-    const call = this.#call;
-    const level = writeLevelIn(call, call.db);
-    if (!isLevelOfOneNode(level) || this.#waiting?.step?.kind === 'forward') return false;
-    const isSmall = sizeBytes <= call.node.workMemory.largeBytes;
-    return isSmall && this.#ring.isSimple(command) && command.isHintable(call.args) && beginHint(call, command, level);
-  }
-
-  #runAsHint(command: Command, sizeBytes: number): boolean {
-    const call = this.#call;
+  #runOnReplica(plan: CommandPlan, local: RouterApi['local'], sizeBytes: number): boolean {
+    const { call, command } = plan;
     call.node.broker.deferEvents();
     const hasRun = this.#runLocally(command);
-    const isStored = endHint(call);
+    call.origin.localScriptAt = undefined;
+    const isAnswered = hasRun && endLocal(call, local);
+    call.node.broker.endDeferral(isAnswered);
+    if (isAnswered) this.#hasQueued = false;
+    else if (hasRun) this.#forward(plan, sizeBytes);
+    else local.cancel();
+    return isAnswered;
+  }
+
+  #runAsHint(plan: CommandPlan, sizeBytes: number): boolean {
+    const { call, command } = plan;
+    call.node.broker.deferEvents();
+    const hasRun = this.#runLocally(command);
+    const isStored = endHint(plan);
     // A hint causes no keyspace events, whichever node stores it.
     call.node.broker.endDeferral(false);
     if (isStored) this.#hasQueued = false;
-    else if (hasRun) this.#forward(command, sizeBytes);
+    else if (hasRun) this.#forward(plan, sizeBytes);
     return isStored;
   }
 
   /** Postpones a large command while there is no memory to forward it, and returns whether it did. */
-  #waitsForMemory(command: Command, sizeBytes: number): boolean {
+  #waitsForMemory({ command, route }: CommandPlan, sizeBytes: number): boolean {
     const { workMemory } = this.#call.node;
     const step = this.#waiting?.step;
     const work = { stage: workMemory.forwarding, mayWrite: !command.isRead, hasWaited: this.#hasQueued };
-    if (!mustRunOnPartitionLeaders(this.#call, command) || workMemory.admits(work)) return false;
+    if (route === 'ring' || workMemory.admits(work)) return false;
     this.#hasQueued = true;
     const room = workMemory.waitForRoom(work, sizeBytes);
     this.#postpone({ reason: 'memory', until: room.then(() => (step?.kind === 'forward' ? step : undefined)) });
     return true;
-  }
-
-  #beginsLocally(command: Command, local: RouterApi['local']): boolean {
-    const call = this.#call;
-    if (this.#waiting?.step?.kind === 'forward') return false;
-    if (command.script !== undefined) return beginLocalScript(call, command, local);
-    return (command.isSimple || this.#ring.isSimple(command)) && beginLocal(call, command, local);
   }
 
   #runLocally(command: Command): boolean {
@@ -274,16 +267,16 @@ export class Dispatcher {
     this.begun = undefined;
   }
 
-  #forward(command: Command, sizeBytes: number): void {
+  #forward(plan: CommandPlan, sizeBytes: number): void {
     const { monitors } = this.#server;
     if (monitors.any) monitors.abandon(this.#call.session);
-    if (sizeBytes > this.#call.node.workMemory.largeBytes && this.#waitsForMemory(command, sizeBytes)) return;
+    if (sizeBytes > this.#call.node.workMemory.largeBytes && this.#waitsForMemory(plan, sizeBytes)) return;
     this.forgetWait();
     const layoutPause = this.#call.ringHost?.leaders.pauseOf(this.#call.db);
     if (layoutPause !== undefined) return this.#postpone({ reason: 'pause', until: layoutPause });
-    if (monitors.any) monitors.feed(this.#call, command);
+    if (monitors.any) monitors.feed(this.#call, plan.command);
     this.#wasForwarded = true;
-    this.#ring.start(command, sizeBytes);
+    this.#ring.start(plan, sizeBytes);
   }
 
   #isPaused(command: Command): boolean {
@@ -316,52 +309,4 @@ export class Dispatcher {
     this.#call.session.isPaused = false;
     this.#listener.waited(isUnderWay);
   };
-}
-
-/**
- * On a ring member, tries to start a single-key command on this node, without forwarding it. If this returns true, call
- * `endLocal` or `local.cancel` next.
- */
-function beginLocal(call: Call, command: Command, local: RouterApi['local']): boolean {
-  const { keys, writes } = command;
-  const { args, db, keyspace, session } = call;
-  const position = keyspace.positionOf(db, args.bytes, args.starts[keys[0]] as number, args.ends[keys[0]] as number);
-  const level = writes ? writeLevelIn(call, db) : readConsistencyLevelFor(call, command, position);
-  if (!local.begin(db, position, writes, level)) return false;
-  const rangeId = writes ? call.ringHost?.leaders.rangeIdAt(db, position) : undefined;
-  if (rangeId !== undefined) session.recentWrites.addLocal(rangeId);
-  return true;
-}
-
-/** Like `beginLocal`, for a script whose declared keys are in one slot, or in an unsharded database. */
-function beginLocalScript(call: Call, command: Command, local: RouterApi['local']): boolean {
-  const { db, ringHost, session } = call;
-  if (ringHost === undefined) return false;
-  if (levelAtLeader(readLevelIn(call, db)) !== 'quorum' || levelAtLeader(writeLevelIn(call, db)) !== 'quorum')
-    return false;
-  const place = new HashRangeOfKeysFinder(ringHost.leaders);
-  place.addKeys(call, command);
-  const { rangeId, position, problem } = place;
-  if (rangeId === undefined || problem !== undefined || !local.begin(db, position, command.writes, 'quorum'))
-    return false;
-  call.origin.localScriptAt = position;
-  call.origin.partition = ringHost.leaders.partitionAt(db, position) as number;
-  if (command.writes) session.recentWrites.addLocal(rangeId);
-  return true;
-}
-
-/**
- * Finishes a command that `beginLocal` started on this node. Returns false if the command turned out to need a majority
- * of replicas, so that this node cannot answer it alone. In that case the command has changed nothing, and its reply is
- * discarded.
- */
-function endLocal(call: Call, local: RouterApi['local']): boolean {
-  if (local.readsLocalReplica) {
-    call.waitBatch = 0;
-    call.session.tracking?.readFromReplica();
-  }
-  if (local.end(call.session.lastInputMs)) return true;
-  call.reply.end = call.replyBegin;
-  call.session.outbox.truncate(0);
-  return false;
 }

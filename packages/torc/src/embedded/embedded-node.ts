@@ -4,12 +4,12 @@ import type { KeyTracking, MessageSink, SubscriptionTopics } from '@torc/client/
 import { TorcError } from '@torc/client/api/errors';
 import { errorOfReply, toUnknownOutcomeError } from '@torc/client/driver/reply-parsers';
 import type { CommandChannel, Request } from '@torc/client/driver/channel';
-import { CallOrder } from '@torc/commands/embedded/call-order';
 import { DecodingReplyBuffer } from '@torc/commands/embedded/decoding-reply-buffer';
 import { type EmbeddedHost, shareLookupCounts, startEmbeddedHost } from '@torc/commands/embedded/embedded-host';
 import { JsValueReplyBuffer } from '@torc/commands/embedded/js-value-reply-buffer';
 import { EmbeddedCommands } from '@torc/commands/embedded/embedded-commands';
 import { subscribeEmbedded } from '@torc/commands/embedded/embedded-subscriptions';
+import { PlanRunner } from '@torc/commands/plan-runner';
 import type { NodePorts } from '@torc/node/compose';
 import type { TorcNode } from '@torc/node/node';
 import type { RingApi } from '@torc/control/ring-api';
@@ -56,12 +56,12 @@ export class EmbeddedNode implements CommitLogBatchListener {
     { args, connectionLevel, isRaw }: Request,
     db: number,
     call: PendingCall,
-    order: CallOrder,
+    runner: PlanRunner,
   ): Reply | Promise<Reply> {
     if (this.#stopReason !== undefined) throw this.#stopReason;
     try {
       const commands = isRaw === true ? this.#rawCommands : this.#commands;
-      const reply = commands.ask(args, db, connectionLevel, call, order);
+      const reply = commands.ask(args, db, connectionLevel, call, runner);
       if (reply instanceof Promise) return this.#wait(reply, call);
       const error = refusalOf(reply, call);
       if (error !== undefined) throw error;
@@ -235,16 +235,16 @@ export function createEmbeddedCommandChannel(
   now: () => EmbeddedNode,
   { close = () => Promise.resolve(), name }: { readonly close?: () => Promise<void>; readonly name?: string } = {},
 ): CommandChannel {
-  // The calls that were pending on a killed node never leave their order, so a restarted node needs a new one.
-  const orders = new WeakMap<EmbeddedNode, CallOrder>();
+  // The calls that were pending on a killed node never leave their runner, so a restarted node needs a new one.
+  const runners = new WeakMap<EmbeddedNode, PlanRunner>();
   return {
     ask(request, call) {
       call.subject = request;
       call.node = name;
       const node = now();
-      let order = orders.get(node);
-      if (order === undefined) orders.set(node, (order = new CallOrder()));
-      return node.ask(request, db, call, order);
+      let runner = runners.get(node);
+      if (runner === undefined) runners.set(node, (runner = new PlanRunner()));
+      return node.ask(request, db, call, runner);
     },
     subscribe: (topics, sink) => now().subscribe(topics, sink),
     track: (key, onChange) => now().track(key, onChange),

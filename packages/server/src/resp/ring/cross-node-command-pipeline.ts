@@ -1,9 +1,8 @@
 /**
- * Manages the commands of one connection that involve other nodes: starts them, keeps their replies in order, and
- * decides when the next command has to wait.
+ * The commands of one connection that involve other nodes. `PlanRunner` orders and starts them. This file keeps their
+ * replies in order, and limits how many are in progress.
  */
 import type { ByteRange } from '@torc/base/byte-range';
-import type { CommandArgs } from '@torc/commands/args';
 import type { CallArgsAndSession, Command, ReplySink } from '@torc/commands/command';
 import { leadershipLostError } from '@torc/commands/errors';
 import {
@@ -14,22 +13,14 @@ import {
   type ReplyRenderer,
   renderException,
 } from '@torc/commands/render';
-import { mustRunOnPartitionLeaders, isUnshardedDatabase } from '@torc/commands/routing/shared-hash-range';
-import {
-  copyCallArgsWithSession,
-  targetHashRangeIdOf,
-  forward,
-  type ClientRedirectReplyCallback,
-} from '@torc/commands/routing/forward';
-import { mayScriptCrossSlots } from '@torc/commands/scripting/forward-script';
-import { mayHaveSeveralKeys, keyHashes } from '@torc/commands/table/keys';
-import { includesAllKeyHashes, type KeyHashes } from '@torc/ring/key-hashes';
+import type { ClientRedirectReplyCallback } from '@torc/commands/routing/forward';
+import type { CommandPlan } from '@torc/commands/routing/plan';
+import { mayStartAfter, type OrderedCommand, PlanRunner, startPlan } from '@torc/commands/plan-runner';
 import type { MemoryHolding } from '@torc/node/memory/stage-memory';
-import type { RequestBudget, RoutedRequest } from '@torc/ring/request';
+import type { RequestBudget } from '@torc/ring/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { FinishCommandSampleCallback } from '@torc/commands/admin/heat/command-heat-sampler';
-import type { ServerRingAccess } from '../../admin/server-ring-access.ts';
 import type { ServerCommandCall } from '../../admin/server-info.ts';
 import { NodeDrainClientRedirector } from './drain-redirector.ts';
 import type { LocalSyncWaits } from './local-sync-waits.ts';
@@ -71,34 +62,16 @@ class PendingSlot extends ReplySlot implements ReplySink {
   readonly command: Command;
   /** Set if the command was sampled for hot key statistics. */
   endSample: FinishCommandSampleCallback | undefined = undefined;
-  /** The request that the command must follow, until it has its own. */
-  previous: RoutedRequest | undefined = undefined;
-  /** The request that carries the whole command, if there is one. */
-  request: RoutedRequest | undefined = undefined;
   /** The memory of a large request. */
   requestMemory: MemoryHolding | undefined = undefined;
   budget: RequestBudget | undefined = undefined;
   readonly #pipeline: CrossNodeCommandPipeline;
 
-  constructor(line: CrossNodeCommandPipeline, command: Command, keys: KeyHashes, isBarrier: boolean) {
+  constructor(line: CrossNodeCommandPipeline, command: Command) {
     super();
     this.#pipeline = line;
     this.command = command;
-    this.keys = keys;
     this.isRead = command.isRead;
-    this.isBarrier = isBarrier;
-  }
-
-  /** A second request of the command, such as a script with its source, takes the place of the first. */
-  order(request: RoutedRequest): void {
-    const previous = this.request ?? this.previous;
-    this.previous = undefined;
-    if (previous !== undefined && (!previous.isFinished || previous.next !== undefined)) {
-      request.follow(previous, this.#pipeline.timeoutMs);
-    }
-    // In an unsharded database, a script may use keys that it does not declare.
-    if (!this.isUnsharded || this.command.script === undefined) request.keys = this.keys;
-    this.request = request;
   }
 
   settle(reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallArgsAndSession): void {
@@ -118,10 +91,11 @@ export class CrossNodeCommandPipeline {
   readonly #listener: CrossNodePipelineListener;
   readonly #replies: ReplyQueue;
   readonly #host: PipelineHost;
-  /** The pending request that the current command follows. */
-  #previous: RoutedRequest | undefined = undefined;
-  /** The pending command for which the current command waits. */
-  #awaited: ReplySlot | undefined = undefined;
+  readonly #runner = new PlanRunner();
+  /** The pending command that the current command follows. */
+  #previous: OrderedCommand | undefined = undefined;
+  /** The pending command for which the next command waits: its predecessor, or a barrier. */
+  #awaited: OrderedCommand | undefined = undefined;
   /** The newest log batch whose sync a reply has waited for. */
   #hintBatch = 0;
   readonly redirect: ClientRedirectReplyCallback = (command) => movedReply(this.#call, command, this.departure);
@@ -149,30 +123,26 @@ export class CrossNodeCommandPipeline {
    * has not finished. Call it only while a reply is outstanding, because only that reply ends the wait.
    */
   mustWait(): boolean {
-    if (this.#awaited?.reply !== undefined) this.#awaited = undefined;
-    const { next } = this.#replies;
-    const oldest = next instanceof PendingSlot ? next.request : undefined;
+    const oldest = this.#replies.next?.request;
     const isFull = this.#replies.isFull || this.#call.ringHost?.leaders.isSaturatedFor(oldest) === true;
-    if (this.#awaited !== undefined || isFull || this.#replies.hasBarrier) this.isWaiting = true;
+    if (this.#awaited !== undefined || isFull) this.isWaiting = true;
     return this.isWaiting;
   }
 
   /**
    * Whether this command must wait for earlier commands of the connection that are still in progress. It must if it
-   * runs only after all earlier ones, or if it conflicts with one whose request it cannot follow.
+   * runs only after all earlier ones, or if it conflicts with one whose request it cannot follow. Call it only if
+   * `any`.
    */
-  mustWaitForEarlier(command: Command): boolean {
-    const { args, db } = this.#call;
+  mustWaitForEarlier(plan: CommandPlan): boolean {
     this.#previous = undefined;
-    if (!this.#replies.any) return false;
-    this.isWaiting = command.blocking !== undefined || this.#isBarrier(command);
-    if (this.isWaiting || !this.isRouted(command)) return this.isWaiting;
-    const keys = keyHashes(command, args, db);
-    const earlier = this.#replies.lastConflict(keys, isUnshardedDatabase(this.#call, db));
-    if (!(earlier instanceof PendingSlot)) return false;
-    this.isWaiting = !this.#mayFollow(earlier, command, keys);
-    if (this.isWaiting) this.#awaited = earlier;
-    else this.#previous = earlier.request;
+    // A barrier also waits until the earlier replies have been written, because writing them may change the session.
+    this.isWaiting = plan.isBarrier || plan.command.blocking !== undefined;
+    if (this.isWaiting || plan.route === 'here') return this.isWaiting;
+    const previous = this.#runner.predecessorOf(plan);
+    this.isWaiting = !mayStartAfter(plan, previous);
+    if (this.isWaiting) this.#awaited = previous;
+    else this.#previous = previous;
     return this.isWaiting;
   }
 
@@ -181,65 +151,18 @@ export class CrossNodeCommandPipeline {
     return this.any && this.#previous !== undefined;
   }
 
-  /** @internal */
-  get timeoutMs(): number {
-    return this.#call.ringHost?.ring.options.deadlineMs ?? 0;
-  }
-
-  /** Whether the current command runs after all earlier commands of the connection, and before all later ones. */
-  #isBarrier(command: Command): boolean {
-    const call = this.#call;
-    if (command.comesAfterAll?.(call.args) === true) return true;
-    if (command.script === undefined || call.ringHost === undefined || isUnshardedDatabase(call, call.db)) return false;
-    // A script may use undeclared keys. If a read overtook the client's own write of such a key, NOLOOP would suppress
-    // the invalidation of the stale value.
-    if (call.session.tracking?.options.noLoop === true) return true;
-    // A script across slots takes long, so later commands on its undeclared keys would nearly always overtake it.
-    return mayScriptCrossSlots(call, call.ringHost, command);
-  }
-
-  /** Whether following the last conflicting command also puts this command after all others that conflict with it. */
-  #mayFollow(earlier: PendingSlot, command: Command, keys: KeyHashes): boolean {
-    const call = this.#call;
-    const { request } = earlier;
-    if (request === undefined || call.ringHost?.leaders.mayFollow(request) !== true) return false;
-    if (!earlier.isUnsharded && !includesAllKeyHashes(earlier.keys, keys)) return false;
-    // The hash ranges also differ if the database's layout has changed since the earlier command.
-    return (
-      mustRunOnPartitionLeaders(call, command) && targetHashRangeIdOf(call, call.ringHost, command) === request.rangeId
-    );
-  }
-
-  /** Whether the command involves other nodes, so that its reply is asynchronous. */
-  isRouted(command: Command): boolean {
-    return (
-      this.#call.ringHost !== undefined &&
-      (command.onRing !== undefined || mustRunOnPartitionLeaders(this.#call, command))
-    );
-  }
-
-  /**
-   * Whether the current command has a single key, is forwarded to a partition leader, and cannot specify its own
-   * consistency level. The number of keys is taken from the current arguments, because some commands accept one key or
-   * several.
-   */
-  isSimple(command: Command): boolean {
-    if (command.keys[0] === 0 || command.optionsAt !== undefined) return false;
-    return mustRunOnPartitionLeaders(this.#call, command) && !mayHaveSeveralKeys(command, this.#call.args);
-  }
-
   /** Starts a command that involves other nodes, and reserves its place in the reply order. */
-  start(command: Command, sizeBytes: number): void {
+  start(plan: CommandPlan, sizeBytes: number): void {
     const call = this.#call;
+    const { command } = plan;
     const { ringHost: host, server, session } = call;
     if (host === undefined) return;
-    const keys = keyHashes(command, call.args, call.db);
-    const slot = new PendingSlot(this, command, keys, this.#isBarrier(command));
-    slot.isUnsharded = isUnshardedDatabase(call, call.db);
-    slot.isSmall = isSmall(command, call.args);
+    const slot = new PendingSlot(this, command);
+    slot.isSmall = sizeBytes <= SMALL_BYTES && command.hasShortReply(call.args);
     slot.follows = this.followsPending;
-    if (slot.follows) slot.previous = this.#previous;
+    this.#runner.add(slot, plan, slot.follows ? this.#previous : undefined);
     this.#previous = undefined;
+    if (plan.isBarrier) this.#awaited = slot;
     if (session.replies !== 'on') {
       session.skipReply();
       slot.replies = 0;
@@ -248,14 +171,19 @@ export class CrossNodeCommandPipeline {
     this.any = true;
     if (!session.isLivePage) server.totalCommands += 1;
     this.#host.underWay(1);
-    if (!mustRunOnPartitionLeaders(call, command)) return this.#runOnRing(slot, host);
-    slot.isPipelined = this.isPipelined;
-    const { budget } = this.#host;
-    if (budget?.covers(command) === true && slot.replies > 0) slot.budget = budget;
-    slot.endSample = server.stats.countRouted(command, call);
-    const { forwarding, largeBytes } = call.node.workMemory;
-    if (sizeBytes > largeBytes) slot.requestMemory = forwarding.hold(sizeBytes);
-    forward(call, host, command, slot, this.redirect);
+    if (plan.route !== 'ring') {
+      slot.isPipelined = this.isPipelined;
+      const { budget } = this.#host;
+      if (budget?.covers(command) === true && slot.replies > 0) slot.budget = budget;
+      slot.endSample = server.stats.countRouted(command, call);
+      const { forwarding, largeBytes } = call.node.workMemory;
+      if (sizeBytes > largeBytes) slot.requestMemory = forwarding.hold(sizeBytes);
+    }
+    const running = startPlan(plan, host, slot, this.redirect);
+    if (running === undefined) return;
+    // The command's time is recorded with its reply, and must not count for the next command too.
+    server.stats.mark();
+    void runInBackground(server.clock, running);
   }
 
   /** @internal The reply of a forwarded command has arrived. */
@@ -289,21 +217,6 @@ export class CrossNodeCommandPipeline {
     slot.endSample?.(tookUs, end - begin, 0);
   }
 
-  #runOnRing(slot: PendingSlot, host: ServerRingAccess): void {
-    const { command } = slot;
-    const { clock, stats } = this.#call.server;
-    const caller = copyCallArgsWithSession(this.#call);
-    const beganMs = stats.mark();
-    const rendered = command.onRing?.(this.#call, host.ring, host);
-    const startedMs = stats.mark();
-    const answered = (render: ReplyRenderer): void => {
-      const endedMs = command.timesAsyncWork ? clock.monotonicMs() : startedMs;
-      this.#settleLater(slot, render, (endedMs - beganMs) * 1000, caller);
-    };
-    const settled = rendered?.then(answered, (error: unknown) => answered(renderException(error)));
-    if (settled !== undefined) void runInBackground(clock, settled);
-  }
-
   /**
    * Completes a pending command with `render`, the function that writes its reply. `count` is called after the reply
    * has been written, to update the statistics. `renderUs` matters for commands such as LCS, which run in `render`.
@@ -326,6 +239,8 @@ export class CrossNodeCommandPipeline {
 
   #settle(slot: ReplySlot, reply: ByteRange | ReplyRenderer): void {
     this.#replies.settle(slot, reply);
+    this.#runner.end(slot);
+    if (this.#awaited?.hasLeft === true) this.#awaited = undefined;
     this.#host.underWay(-1);
     if (this.isWaiting || slot.heldBytes > 0 || this.#replies.isNextReady) this.#listener.answered();
   }
@@ -392,11 +307,6 @@ export class CrossNodeCommandPipeline {
   get heldBytes(): number {
     return this.#replies.heldBytes;
   }
-}
-
-function isSmall(command: Command, args: CommandArgs): boolean {
-  const sizeBytes = (args.ends[args.count - 1] as number) - (args.starts[0] as number);
-  return sizeBytes <= SMALL_BYTES && command.hasShortReply(args);
 }
 
 /** Writes a reply into the buffer, and replaces it with an error if it turns out to be too long. */

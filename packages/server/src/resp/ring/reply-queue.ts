@@ -2,18 +2,15 @@
  * The pending replies of one connection. Commands on unrelated keys run concurrently, but their replies are sent in
  * command order.
  *
- * 1. A command *conflicts* with an earlier pending one if they share a key, or if either uses an unsharded database. It
- *    then waits, or its request follows that of the earlier command (`docs/internals/pipelines.md`).
- * 2. While a command that affects all keys is in progress, no later command starts.
- * 3. A reply that is ready immediately is still queued behind the pending ones.
- * 4. The number of concurrent commands is limited so that their replies total about `MAX_BYTES`. The size of a reply is
+ * 1. A reply that is ready immediately is still queued behind the pending ones.
+ * 2. The number of concurrent commands is limited so that their replies total about `MAX_BYTES`. The size of a reply is
  *    estimated from recent replies.
- * 5. When a command times out, that estimate is doubled, so fewer commands run concurrently. The reason is that a reply
+ * 3. When a command times out, that estimate is doubled, so fewer commands run concurrently. The reason is that a reply
  *    still puts load on the ring even if it arrives after its timeout.
  */
 import { type ByteRange, EMPTY_RANGE } from '@torc/base/byte-range';
 import { type ReplyRenderer, MEMORY_ACCOUNTING_MIN_REPLY_BYTES } from '@torc/commands/render';
-import { type KeyHashes, keyHashesOverlap } from '@torc/ring/key-hashes';
+import { OrderedCommand } from '@torc/commands/plan-runner';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 
 /** Maximum number of commands in progress per connection. */
@@ -31,21 +28,15 @@ const MAX_BYTES: number = 1024 * 1024;
  */
 const FIRST_ESTIMATE_BYTES: number = MAX_BYTES;
 
-export const EMPTY_KEY_HASH_SET: KeyHashes = new Set();
-
-/** One position in a connection's reply order. */
-export class ReplySlot {
+/** One position in a connection's reply order. That of a routed command is also its place in the `PlanRunner`. */
+export class ReplySlot extends OrderedCommand {
   /** RESP bytes, or a function that writes them. Undefined while the command is in progress. */
   reply: ByteRange | ReplyRenderer | undefined = undefined;
   heldBytes = 0;
-  keys: KeyHashes = EMPTY_KEY_HASH_SET;
-  /** Whether the command's database was unsharded when the command started. */
-  isUnsharded = false;
   /** Whether the command and its reply are both known to be short. */
   isSmall = false;
   /** Whether the command's request follows that of an earlier command. */
   follows = false;
-  isBarrier = false;
   isRead = false;
   /**
    * Whether this command was forwarded to another node and was pipelined, meaning that the client sent it together with
@@ -68,7 +59,6 @@ export class ReplyQueue {
   dequeuedCount = 0;
   readonly #slots: ReplySlot[] = [];
   readonly #onWritten: (isRead: boolean) => void;
-  #barrierCount = 0;
   /** The number of slots with `isSmall`, and of those among them that follow another. */
   #smallCount = 0;
   #smallFollowerCount = 0;
@@ -108,36 +98,13 @@ export class ReplyQueue {
     return longCount * this.#estimatedBytes >= MAX_BYTES || this.#heldBytes >= MAX_BYTES;
   }
 
-  /**
-   * Whether a barrier (`comesAfterAll`) is in progress. No later command of the connection may start until it has
-   * finished.
-   */
-  get hasBarrier(): boolean {
-    return this.#barrierCount > 0;
-  }
-
   /** The size of the replies that have arrived and are not written yet. */
   get heldBytes(): number {
     return this.#heldBytes;
   }
 
-  /**
-   * Returns the last command in progress that conflicts with a new one. Few commands are pending at a time, so a linear
-   * scan is cheaper than a map.
-   */
-  lastConflict(keys: KeyHashes, isUnsharded: boolean): ReplySlot | undefined {
-    const slots = this.#slots;
-    for (let at = slots.length - 1; at >= 0; at -= 1) {
-      const slot = slots[at] as ReplySlot;
-      if (slot.reply === undefined && (isUnsharded || slot.isUnsharded || keyHashesOverlap(slot.keys, keys)))
-        return slot;
-    }
-    return undefined;
-  }
-
   /** Reserves a place in the reply order for a command that is starting. */
   begin(slot: ReplySlot): void {
-    if (slot.isBarrier) this.#barrierCount += 1;
     this.#countSmall(slot, 1);
     this.#slots.push(slot);
   }
@@ -148,7 +115,6 @@ export class ReplyQueue {
     this.#estimatedBytes = this.#hasFailed
       ? Math.min(MAX_BYTES, this.#estimatedBytes * 2)
       : Math.max(slot.heldBytes, this.#estimatedBytes >> 2, 1);
-    if (slot.isBarrier) this.#barrierCount -= 1;
   }
 
   /**

@@ -1,6 +1,4 @@
-/**
- * Tests that replies are sent in command order, and that a command waits for earlier conflicting commands on its keys.
- */
+/** Tests that replies are sent in command order, and the limits on the commands in progress. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
@@ -13,12 +11,8 @@ function textOf({ bytes, end }: ReplyBuffer): string {
   return Buffer.from(bytes.subarray(0, end)).toString('latin1');
 }
 
-function hashes(keys: readonly number[]): number | Set<number> {
-  return keys.length === 1 ? (keys[0] as number) : new Set(keys);
-}
-
-function begin(replies: ReplyQueue, keys: readonly number[]): ReplySlot {
-  const slot = Object.assign(new ReplySlot(), { keys: hashes(keys) });
+function begin(replies: ReplyQueue): ReplySlot {
+  const slot = new ReplySlot();
   replies.begin(slot);
   return slot;
 }
@@ -32,7 +26,7 @@ test('replies are sent in command order, whatever the order in which they arrive
       const slots = new Map<number, ReplySlot>();
       for (let at = 0; at < 8; at += 1) {
         if (isReady[at] === true && replies.any) replies.add(ByteRange.of(Buffer.from(`:${at}\r\n`)));
-        else slots.set(at, begin(replies, [at]));
+        else slots.set(at, begin(replies));
       }
       let expected = '';
       for (const at of settled) {
@@ -49,25 +43,6 @@ test('replies are sent in command order, whatever the order in which they arrive
   );
 });
 
-test('a command must wait for an earlier one on the same key until that one has its reply', () => {
-  const replies = new ReplyQueue(() => {});
-  const [first, second] = [begin(replies, [1, 2]), begin(replies, [3])];
-  assert.equal(replies.lastConflict(hashes([1]), false), first);
-  assert.equal(replies.lastConflict(hashes([5, 2]), false), first);
-  assert.equal(replies.lastConflict(hashes([3]), false), second);
-  assert.equal(replies.lastConflict(hashes([4]), false), undefined);
-  replies.settle(second, () => {});
-  assert.equal(replies.lastConflict(hashes([3, 4]), false), undefined);
-});
-
-test('a pipelined command in an unsharded database is ordered with all others, whatever their keys', () => {
-  const replies = new ReplyQueue(() => {});
-  const [, second] = [begin(replies, [1]), begin(replies, [2])];
-  assert.equal(replies.lastConflict(3, true), second);
-  const unsharded = Object.assign(begin(replies, [3]), { isUnsharded: true });
-  assert.equal(replies.lastConflict(4, false), unsharded);
-});
-
 test('up to 64 small-reply commands may be in flight, or 256 if they are chained to run in order', () => {
   const limitOf = (traits: Partial<ReplySlot>): number => {
     const replies = new ReplyQueue(() => {});
@@ -82,7 +57,7 @@ test('up to 64 small-reply commands may be in flight, or 256 if they are chained
 
 test('finished replies that wait behind a pending one count towards the length limit of the reply queue', () => {
   const replies = new ReplyQueue(() => {});
-  const first = begin(replies, [1]);
+  const first = begin(replies);
   let count = 1;
   while (!replies.isFull) {
     replies.add(ByteRange.of(Buffer.from('+OK\r\n')));
@@ -102,7 +77,7 @@ test('a connection may have more commands in flight after small replies, and few
   /** Starts as many commands as are allowed in flight, answers each with `render`, and returns their number. */
   const round = (render: ReplyRenderer): number => {
     const slots: ReplySlot[] = [];
-    while (!replies.isFull) slots.push(begin(replies, []));
+    while (!replies.isFull) slots.push(begin(replies));
     for (const slot of slots) replies.settle(slot, render);
     replies.drain(buffer);
     return slots.length;
@@ -124,7 +99,7 @@ test('a connection may have more commands in flight after small replies, and few
 test('moving replies to the output buffer stops at the byte limit, and the rest stay queued', () => {
   const replies = new ReplyQueue(() => {});
   const buffer = new ReplyBuffer();
-  const slots = [begin(replies, []), begin(replies, [])];
+  const slots = [begin(replies), begin(replies)];
   const value = new Uint8Array(100_000);
   for (const slot of slots)
     replies.settle(
