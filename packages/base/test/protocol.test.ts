@@ -17,17 +17,15 @@ test('a node accepts only the previous, its own and the next protocol', () => {
   );
 });
 
-test('an announced number outranks the names by which earlier releases are recognised', () => {
+test('a node that announces no number runs release 0.5 or an older one', () => {
   assert.equal(protocolOf(protocolFeatures(12)), 12);
-  assert.equal(protocolOf(protocolFeatures().slice(1)), 5);
-  assert.equal(protocolOf(['leaders', 'collections', 'eviction', 'transactions', 'protocol=x']), 4);
-  assert.equal(protocolOf([]), 0);
+  assert.equal(protocolOf(['leaders', 'protocol=x']), 5);
 });
 
-test('a refusal names the releases through which the ring can be upgraded', () => {
+test('a refusal names both releases, and how to upgrade', () => {
   const textFor = (protocol: number): string =>
-    incompatibilityText({ name: 'a', protocol }, { name: 'b', protocol: 6 });
-  assert.match(textFor(0), /^release 0.0 on a is incompatible with release 0.6 on b: stop all nodes/);
-  assert.match(textFor(2), /node by node through release 0.5, or stop all nodes and start them all with release 0.6$/);
-  assert.match(textFor(9), /through each release from 0.7 to 0.8, or stop all nodes .* release 0.9$/);
+    incompatibilityText({ name: 'a', protocol }, { name: 'b', protocol: 7 });
+  assert.match(textFor(5), /^release 0.5 or older on a is incompatible with release 0.7 on b: .* release 0.7$/);
+  assert.match(textFor(6), /the ring uses a newer format: upgrade the older node$/);
+  assert.match(textFor(9), /one release at a time, or stop all nodes and start them all with release 0.9$/);
 });

@@ -10,10 +10,9 @@
 import { MIN_PROTOCOL } from '@torc/base/protocol';
 import type { GossipedMemberStatus } from './gossip/messages.ts';
 import { pendingShardingLayoutSwitchOf } from './layout/change-state.ts';
-import { needsReplicaVotes, usesReplicaVotes, withReplicaVotes } from './quorum/replica-votes-label.ts';
 import { allowsTransactions, withTransactions } from './transactions/topology-format.ts';
 import { labelOf, withLabel } from './topology/labels.ts';
-import { MIN_FORMAT_FOR_FEEDS, MIN_FORMAT_FOR_REPLICA_MOVES, type Topology } from './topology/topology.ts';
+import { MIN_FORMAT_FOR_FEEDS, type Topology } from './topology/topology.ts';
 
 export interface FormatUpgrade {
   /** The protocol number that every member needs. */
@@ -25,12 +24,12 @@ export interface FormatUpgrade {
   readonly addTo: (topology: Topology) => Topology;
   /**
    * With `first-use`, a command that would write the format proposes it, so other rings can still be downgraded. With a
-   * condition, the leading voter proposes it as soon as that holds. `down` has the members that are down.
+   * condition, the leading voter proposes it as soon as that holds.
    */
-  readonly when: 'first-use' | ((topology: Topology, down: ReadonlySet<number>) => boolean);
+  readonly when: 'first-use' | ((topology: Topology) => boolean);
 }
 
-export type FormatName = 'collections' | 'transactions' | 'feeds' | 'sloppy' | 'ring-votes';
+export type FormatName = 'collections' | 'transactions' | 'feeds' | 'sloppy';
 
 const LEVELS_LABEL = 'levels-version';
 
@@ -63,16 +62,6 @@ export const FORMAT_UPGRADES: Readonly<Record<FormatName, FormatUpgrade>> = {
     isIn: (topology) => labelOf(topology, LEVELS_LABEL) !== undefined,
     addTo: (topology) => withLabel(topology, LEVELS_LABEL, '2'),
     when: 'first-use',
-  },
-  'ring-votes': {
-    minProtocol: 5,
-    isIn: usesReplicaVotes,
-    addTo: withReplicaVotes,
-    // Any edit would make a pending switch of a database's layout fail.
-    when: (topology, down) =>
-      topology.formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES &&
-      pendingShardingLayoutSwitchOf(topology) === undefined &&
-      needsReplicaVotes(topology, down),
   },
 };
 

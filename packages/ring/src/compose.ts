@@ -269,7 +269,7 @@ function replicationOf(
   const check: LeaderHistoryCheck = new LeaderHistoryCheck({ clock, probe, peers, ring, node, leaders, ...saving });
   leaders.store.merger.transactionMergerOf = (partition) =>
     new TransactionRecordMerger(parts, partition, () => leaders.partitions.rangesOf(partition));
-  const fenced = new FencedReplicaCheck({ clock, probe, peers, ring, leaders, history: check });
+  const fenced = new FencedReplicaCheck({ clock, probe, ring, leaders, history: check });
   const hasDropped = !leaders.store.dropped.isEmpty;
   const dropped = new DroppedReplicaCheck({ clock, probe, ring, history: check, fenced, hasDropped });
   leaders.store.dropped.check = dropped;
@@ -397,7 +397,6 @@ function gossipOf(
   const horizon = new TombstoneHorizon({
     node: parts,
     graceMs: policy.tombstoneGraceMs,
-    hasOlderMember: () => peers.protocols.anyKnownToLack(6),
     leadership: () => leaders.trusted,
     oldestUnanswered: () => router.oldestSent,
     eraseForgottenHints: () => leaders.store.eraseForgottenHints(),

@@ -68,9 +68,9 @@ describe('a standalone node', { timeout: 480_000 }, () => {
     small.authenticator.onRequest = () => encodeJoinCandidate({ member, freeBytes: 100 * MIB });
     assert.match(await refusal(`torc add 127.0.0.1:${port}`), /small would receive .* needs 25\d MiB free/);
     small.authenticator.onRequest = () => encodeJoinCandidate({ member, freeBytes: 1000 * MIB, features: [] });
-    assert.match(await refusal(`torc add 127.0.0.1:${port}`), /release 0.1 on small is incompatible/);
+    assert.match(await refusal(`torc add 127.0.0.1:${port}`), /release 0.5 or older on small is incompatible/);
     const both = `torc add 127.0.0.1:${waiting.port} 127.0.0.1:${port}`;
-    assert.match(await refusal(both), /release 0.1 on small is incompatible/);
+    assert.match(await refusal(both), /release 0.5 or older on small is incompatible/);
     assert.match(await refusal(`torc add${` 127.0.0.1:${port}`.repeat(32)}`), /small is listed twice/);
     assert.match((await ring.run(`torc add${` 127.0.0.1:${port}`.repeat(33)}`, 2)).err, /at most 32 nodes/);
     small.authenticator.onRequest = () => encodeJoinCandidate({ member, freeBytes: 1000 * MIB });

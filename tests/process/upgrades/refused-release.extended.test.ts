@@ -14,8 +14,8 @@ const OPTIONS = { skip: skipUnlessTorc || missing, timeout: 300_000 };
 
 function refusalOf(old: string, own: string): RegExp {
   return new RegExp(
-    `release 0.5 on ${old} is incompatible with release 0.7 on ${own}: ` +
-      'upgrade the ring node by node through release 0.6, or stop all nodes and start them all with release 0.7',
+    `release 0.5 or older on ${old} is incompatible with release 0.7 on ${own}: ` +
+      'upgrade the ring one release at a time, or stop all nodes and start them all with release 0.7',
   );
 }
 
@@ -26,7 +26,7 @@ test('a ring of 0.5 is not disturbed by a joiner or a member of this release, wh
   const flags = `--node new --port ${await freePortRange(1)} --join 127.0.0.1:${old.port}`.split(' ');
   await using joiner = await TorcProcess.beginRelease(REPOSITORY_ROOT, ...flags);
   await joiner.ended();
-  assert.match(joiner.output, /release 0.\d on the ring is incompatible with release 0.7 on this node/);
+  assert.match(joiner.output, /release 0.5 or older on the ring is incompatible with release 0.7 on this node/);
   assert.deepEqual(await ring.changes(), []);
 
   await skipping.stop();

@@ -1,7 +1,6 @@
 /** A data centre that is fenced while it runs has no majority for anything, although it never learns of the fence. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { usesReplicaVotes } from '@torc/cluster/quorum/replica-votes-label';
 import { RingApi } from '@torc/control/ring-api';
 import { type FencedRingShape, runFencedSideScenario } from '@torc/sim/workloads/fenced-side';
 import { nodesInDc, SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
@@ -46,12 +45,11 @@ async function cutOffAndWait(ring: SimRing, ...ids: string[]): Promise<void> {
   await ring.world.pass(4000);
 }
 
-test('most members without most replicas have no majority before the ring counts by replicas', async () => {
+test('most members without most replicas have no majority', async () => {
   const ring = await startRing({ e: [3, 1], w: [2, 2] }, { absent: ['e1', 'e2', 'e3'] });
   ring.cutOff('e1', 'e2', 'e3');
   for (const id of ['e1', 'e2', 'e3']) await ring.startNode(id);
   await ring.world.pass(4000);
-  assert.ok(!usesReplicaVotes(ring.node('e1').ring.topology));
   assert.equal(await hasMajority(ring, 'e1'), false);
 });
 

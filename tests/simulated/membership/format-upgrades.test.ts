@@ -61,10 +61,12 @@ for (const [name, when] of [
 }
 
 test('an upgrade waits for its condition, but not for a member that was seen before it went down', async (t) => {
-  const row = addRow(t, (_, down) => down.size > 0);
+  let isDue = false;
+  const row = addRow(t, () => isDue);
   const ring = await SimRing.start();
   assert.equal(row.isIn(ring.world.topology), false);
   await ring.stopNode('n3');
+  isDue = true;
   await ring.world.pass(5000);
   assert.equal(row.isIn(ring.world.topology), true);
 });

@@ -1,7 +1,6 @@
 /** Rings of uneven shapes lose each failure domain whose loss `torc replicas` reports as survivable. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { usesReplicaVotes } from '@torc/cluster/quorum/replica-votes-label';
 import { holdsReplicas } from '@torc/cluster/topology/topology';
 import { RingApi } from '@torc/control/ring-api';
 import type { SimRing } from '@torc/testkit/sim-ring';
@@ -105,12 +104,4 @@ test('one side has a majority after restarts while a large zone is cut off', asy
   const quorumAt = async (name: string): Promise<string | undefined> =>
     String(await ring.pipeline(name)('SENTINEL ckquorum mymaster')).split(' ')[0];
   assert.deepEqual([await quorumAt('n1'), await quorumAt('n4')], ['-NOQUORUM', 'OK']);
-});
-
-test('a ring keeps one vote for each member if that survives the same failures', async () => {
-  for (const places of ['Ea1 Eb1 Ec1', 'Ea1 Ea2 Ea3 Ea4', 'Ea1 Ea2 Eb1 Eb2 Ec1']) {
-    const ring = await startRing({ places });
-    await ring.world.pass(2000);
-    assert.ok(!usesReplicaVotes(ring.world.topology), places);
-  }
 });

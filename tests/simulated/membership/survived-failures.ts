@@ -4,7 +4,6 @@
  */
 import assert from 'node:assert/strict';
 import { replicationSummaryOf } from '@torc/cluster/placement/fault-tolerance';
-import { needsReplicaVotes, usesReplicaVotes } from '@torc/cluster/quorum/replica-votes-label';
 import type { ReplicationFactor } from '@torc/cluster/topology/replication-factor';
 import type { Member, Topology } from '@torc/cluster/topology/topology';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
@@ -75,15 +74,13 @@ export async function checkSurvivalOf(ring: SimRing, lost: readonly string[]): P
 }
 
 export async function startRing(shape: Shape, options: SimRingOptions = {}): Promise<SimRing> {
-  const ring = await SimRing.start({
+  return SimRing.start({
     ...options,
     editTopology: () => topologyOf(shape),
     partitionBits: 0,
     partitionsPerMember: 0,
     hasFixedLatency: true,
   });
-  await ring.world.until(() => usesReplicaVotes(ring.world.topology) || !needsReplicaVotes(ring.world.topology));
-  return ring;
 }
 
 function topologyOf({ places, replicas, unsharded = [1] }: Shape): Topology {

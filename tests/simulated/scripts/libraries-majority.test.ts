@@ -59,7 +59,7 @@ class Ring {
         },
       },
       actor,
-      votes: () => [new Map(states.map((_, one) => [one, 1]))],
+      votes: () => new Map(states.map((_, one) => [one, 1])),
       others: () => [...states.keys()].filter((other) => other !== actor),
       replica: libraries.document,
     });

@@ -11,7 +11,6 @@
  * (`docs/internals/majorities.md`).
  */
 import assert from 'node:assert/strict';
-import { usesReplicaVotes } from '@torc/cluster/quorum/replica-votes-label';
 import { memberOf, type Topology } from '@torc/cluster/topology/topology';
 import { SimRandom } from '@torc/sim/random';
 import { SimRing } from '@torc/testkit/sim-ring';
@@ -162,9 +161,6 @@ class FaultRun {
 
 function isMajority(names: readonly string[], topology: Topology): boolean {
   const replicas = topology.classes.flatMap(({ placements }) => placements.flatMap((one) => one.replicas));
-  const hasMost = (votes: readonly { readonly actor: number }[]): boolean =>
-    2 * votes.filter(({ actor }) => names.includes(memberOf(topology, actor)?.id ?? '')).length > votes.length;
-  return (
-    hasMost(replicas.filter(({ counted }) => counted)) && (usesReplicaVotes(topology) || hasMost(topology.members))
-  );
+  const votes = replicas.filter(({ counted }) => counted);
+  return 2 * votes.filter(({ actor }) => names.includes(memberOf(topology, actor)?.id ?? '')).length > votes.length;
 }

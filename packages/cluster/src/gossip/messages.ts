@@ -41,7 +41,7 @@ export interface GossipedMemberStatus {
   readonly horizon: number;
   /** How much the member wants replica moves to slow down because its clients are delayed, from 0 to 100. */
   readonly throttlePercent: number;
-  /** Absent just after a start, and while a member runs release 0.5. */
+  /** Absent just after a start. */
   readonly slowness?: SlownessReport;
 }
 

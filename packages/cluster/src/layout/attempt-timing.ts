@@ -4,7 +4,7 @@
  * depends on none of them.
  */
 
-/** The range of an attempt's timeout. Release 0.3 always uses the minimum. */
+/** The range of an attempt's timeout. */
 export const ATTEMPT_TIMEOUT_MS = { min: 500, max: 8000 } as const;
 
 /** The steps take up to eight round trips, most of them to finish commands and to deliver their hints. */

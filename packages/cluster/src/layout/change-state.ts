@@ -96,7 +96,7 @@ export function lastShardingLayoutSwitchOf(topology: Topology): ShardingLayoutSw
 
 export function shardingLayoutSwitchFailureOf(topology: Topology, db: number): ShardingLayoutSwitchFailure | undefined {
   const failure = parseFailure(labelOf(topology, FAILURE));
-  // Release 0.3 keeps the label when it completes a switch.
+  // A stored topology of release 0.3 may still have the label of a database that has switched since.
   return failure?.db === db && failure.epoch > (lastShardingLayoutSwitchOf(topology)?.epoch ?? 0) ? failure : undefined;
 }
 
@@ -150,7 +150,7 @@ function requestText({ db, layout, additions }: ShardingLayoutChangeRequest): st
 
 function parseAttempt(text: string | undefined): ShardingLayoutSwitchAttempt | undefined {
   if (text === undefined) return undefined;
-  // Release 0.3 neither writes nor reads the timeout.
+  // The label omits a timeout that is the minimum.
   const [epoch, db, to = '', timeoutMs = ATTEMPT_TIMEOUT_MS.min] = text.split(' ');
   return { epoch: Number(epoch), db: Number(db), to, timeoutMs: Number(timeoutMs) };
 }

@@ -32,7 +32,6 @@ import {
   SHARDING_LAYOUT_STAGING_CLASS,
   type ShardingLayoutSwitch,
   type ShardingLayoutSwitchAttempt,
-  lastShardingLayoutSwitchOf,
   shardingLayoutSwitchFailureOf,
 } from './change-state.ts';
 import {
@@ -176,8 +175,8 @@ export function beginShardingLayoutSwitch(
 }
 
 /**
- * Returns the next topology, in which the attempt has ended and its failure is recorded, or `undefined` if there is
- * nothing to do. The attempt may have ended already, without a record if release 0.3 ended it.
+ * Returns the next topology, in which the attempt has ended and its failure is recorded, or `undefined` if it has
+ * ended already.
  */
 export function abortShardingLayoutSwitch(
   topology: Topology,
@@ -185,11 +184,8 @@ export function abortShardingLayoutSwitch(
   reason: string,
   elapsedMs: number,
 ): Topology | undefined {
-  const earlier = shardingLayoutSwitchFailureOf(topology, db);
-  const running = pendingShardingLayoutSwitchOf(topology);
-  const recordedEpoch = earlier?.epoch ?? lastShardingLayoutSwitchOf(topology)?.epoch ?? 0;
-  if (running === undefined ? recordedEpoch >= epoch : running.epoch !== epoch) return undefined;
-  const count = (earlier?.count ?? 0) + 1;
+  if (pendingShardingLayoutSwitchOf(topology)?.epoch !== epoch) return undefined;
+  const count = (shardingLayoutSwitchFailureOf(topology, db)?.count ?? 0) + 1;
   const failure = { db, count, epoch, reason, neededMs: timeoutAfterFailureMs(timeoutMs, elapsedMs) };
   return withNextEpoch(topology, {
     labels: labelsWithShardingLayoutChangeState(topology, { attempt: undefined, failure }),

@@ -1,18 +1,15 @@
 /**
  * The majority for decisions of the whole ring that are not stored in the topology, such as Sentinel's master. A member
- * has a vote for each of its replicas. Some rings also count one vote for each member (`docs/internals/majorities.md`).
+ * has a vote for each of its replicas (`docs/internals/majorities.md`).
  *
- * 1. Any two majorities of one placement share a member, whether or not they also count members.
- * 2. With votes by replicas, members that have a majority in every partition also have a majority of the ring.
+ * 1. Any two majorities of one placement share a member.
+ * 2. Members that have a majority in every partition also have a majority of the ring.
  */
 import { countedRows } from '../placement/fault-tolerance.ts';
 import type { Topology } from '../topology/topology.ts';
 
 /** The number of votes by actor. A member without votes may be absent. */
 export type VoteCounts = ReadonlyMap<number, number>;
-
-/** The counts in each of which a majority of the ring must have more than half of the votes. */
-export type RingVotes = readonly VoteCounts[];
 
 export function votesByReplicas(topology: Pick<Topology, 'classes'>): VoteCounts {
   const votes = new Map<number, number>();
@@ -29,10 +26,6 @@ export function isMajority(votes: VoteCounts, isIncluded: (actor: number) => boo
   let lead = 0;
   for (const [actor, count] of votes) lead += isIncluded(actor) ? count : -count;
   return lead > 0;
-}
-
-export function isRingMajority(votes: RingVotes, isIncluded: (actor: number) => boolean): boolean {
-  return votes.every((counts) => isMajority(counts, isIncluded));
 }
 
 /** The fewest members that can form a majority. */

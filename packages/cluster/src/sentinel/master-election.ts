@@ -8,7 +8,7 @@
  * 2. A member becomes the master when a majority has voted for it as the successor of the same master.
  * 3. Every member adopts the latest master that it hears of, and never returns to an earlier epoch.
  */
-import { isRingMajority, type RingVotes } from '../quorum/ring-majority.ts';
+import { isMajority, type VoteCounts } from '../quorum/ring-majority.ts';
 
 /**
  * A member's own judgement of whether it should get clients, worst first:
@@ -37,7 +37,7 @@ export interface MasterReport {
 export interface ElectionView {
   /** All members, the preferred master first. The order must depend only on the topology. */
   readonly members: readonly number[];
-  readonly votes: RingVotes;
+  readonly votes: VoteCounts;
   /** The members that this one reaches, including itself. */
   readonly reachable: ReadonlySet<number>;
   /** This member's fitness, provided that it reaches a majority. */
@@ -80,11 +80,11 @@ export class MasterElection {
   update(view: ElectionView): void {
     const { members, reachable, votes } = view;
     for (const actor of this.#peers.keys()) if (!members.includes(actor)) this.#peers.delete(actor);
-    this.#hasMajority = isRingMajority(votes, (actor) => reachable.has(actor));
+    this.#hasMajority = isMajority(votes, (actor) => reachable.has(actor));
     this.#set('fitness', this.#hasMajority ? view.fitness : 'unavailable');
     this.#set('vote', this.#successor(view));
     if (this.#own.fitness === 'unavailable') return;
-    if (!isRingMajority(votes, (actor) => reachable.has(actor) && this.#hasVoteOf(actor))) return;
+    if (!isMajority(votes, (actor) => reachable.has(actor) && this.#hasVoteOf(actor))) return;
     // A majority that has restarted knows no epoch. With the clock, its choice outranks that of a member that was away.
     this.#adopt(Math.max(this.#own.epoch + 1, Math.floor(view.wallMs)), this.#actor);
   }

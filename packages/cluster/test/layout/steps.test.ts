@@ -84,12 +84,11 @@ test("an attempt's timeout follows the round trip, and doubles up to a limit aft
   assert.equal(shardingLayoutSwitchFailureOf(requested(topology, 'sharded'), 0), undefined);
 });
 
-test('an attempt that release 0.3 has begun and ended is recorded once, with a printable reason', () => {
+test('the failure of an attempt whose label has no timeout is recorded once, with a printable reason', () => {
   const before = requested(ringOf(3), 'unsharded');
   const begun = withLabel(before, 'layout-attempt', `${before.epoch + 1} 0 unsharded`);
   const attempt = pendingShardingLayoutSwitchOf(begun) ?? assert.fail('no attempt has begun');
-  const ended = withLabel(begun, 'layout-attempt', undefined);
-  const recorded = abortShardingLayoutSwitch(ended, attempt, 'n1 is\nslow', 0) ?? assert.fail('nothing was recorded');
+  const recorded = abortShardingLayoutSwitch(begun, attempt, 'n1 is\nslow', 0) ?? assert.fail('nothing was recorded');
   const expected = { db: 0, count: 1, epoch: attempt.epoch, neededMs: 500, reason: 'n1 is?slow' };
   assert.deepEqual(shardingLayoutSwitchFailureOf(recorded, 0), expected);
   assert.equal(abortShardingLayoutSwitch(recorded, attempt, 'again', 0), undefined);

@@ -7,7 +7,7 @@ import { type ElectionView, MasterElection, type MasterReport } from '../../src/
 const ALL = [1, 2, 3];
 const VIEW: ElectionView = {
   members: ALL,
-  votes: [oneVoteEach(ALL)],
+  votes: oneVoteEach(ALL),
   reachable: new Set(ALL),
   fitness: 'in-service',
   wallMs: 0,
@@ -52,5 +52,5 @@ test('a new epoch is the current time, but increases even if the clock is behind
 
 test('a majority is counted in votes, not in members', () => {
   assert.equal(reportAfter({ reachable: new Set([2]) }).fitness, 'unavailable');
-  assert.equal(reportAfter({ reachable: new Set([2]), votes: [new Map(VIEW.votes[0]).set(2, 3)] }).master, 2);
+  assert.equal(reportAfter({ reachable: new Set([2]), votes: new Map(VIEW.votes).set(2, 3) }).master, 2);
 });

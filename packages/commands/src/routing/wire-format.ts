@@ -41,9 +41,6 @@ const LIVE_PAGE_VERSION = 2;
 /** The version of a command or transaction that runs scripts. */
 const SCRIPT_VERSION = 3;
 
-/** Release 0.5 also sends 4 with the layout of `VERSION`, and 5 and 6 with that of `SCRIPT_VERSION`. */
-const MAX_VERSION = 6;
-
 const NO_CONTEXT: ForwardedScriptContext = {
   position: 0,
   isGuess: false,
@@ -56,7 +53,6 @@ export const REQUEST_KIND_COMMAND = 0;
 export const REQUEST_KIND_TRANSACTION = 1;
 export const REQUEST_KIND_BLOCKING_FIRST_TRY = 2;
 export const REQUEST_KIND_BLOCKING_RETRY = 3;
-/** Release 0.5 and earlier ones answer this kind with an error reply. */
 export const REQUEST_KIND_REPLICA_READS = 4;
 
 const RESP3 = 0x80;
@@ -226,13 +222,12 @@ export class ForwardedCommandReader extends ByteReader {
   constructor(bytes: Uint8Array) {
     super('a forwarded command', bytes);
     const version = bytes.length < HEAD_BYTES ? 0 : this.u8();
-    if (version < VERSION || version > MAX_VERSION) throw this.error('unknown format version');
+    if (version < VERSION || version > SCRIPT_VERSION) throw this.error('unknown format version');
     const head = this.u8();
     this.protocol = head >= RESP3 ? 3 : 2;
     this.kind = head & ~RESP3;
     this.isLivePage = version === LIVE_PAGE_VERSION;
-    const hasScripts = version === SCRIPT_VERSION || version >= 5;
-    this.context = hasScripts ? decodeForwardedScriptContext(this, bytes) : undefined;
+    this.context = version === SCRIPT_VERSION ? decodeForwardedScriptContext(this, bytes) : undefined;
   }
 
   watched(): WatchedKey {

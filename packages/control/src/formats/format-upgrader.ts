@@ -26,7 +26,6 @@ export interface FormatUpgraderDeps extends PickNodeDependencies<'clock' | 'prob
   readonly changes: TopologyChangeProposer;
   readonly gossip: Pick<GossipHost, 'statusOf'>;
   readonly mover: {
-    isDown(actor: number): boolean;
     /** Whether the format number may rise, which also lets replicas move. */
     mayAllowMoves(): Promise<boolean>;
   };
@@ -71,8 +70,6 @@ export class FormatUpgrader implements PendingFormat {
   #waitingBytes = 0;
   #lackingCount = Number.POSITIVE_INFINITY;
   #imminentUntilMs = 0;
-  /** Caches a negative result of the row's condition, which may read every partition. */
-  #unneeded: { readonly topology: Topology; readonly downKey: string } | undefined;
 
   constructor(deps: FormatUpgraderDeps, row: FormatUpgrade) {
     this.#deps = deps;
@@ -154,13 +151,7 @@ export class FormatUpgrader implements PendingFormat {
 
   #isNeeded(topology: Topology): boolean {
     const { when } = this.#row;
-    if (when === 'first-use') return true;
-    const down = topology.members.map(({ actor }) => actor).filter((actor) => this.#deps.mover.isDown(actor));
-    const downKey = down.join();
-    if (topology === this.#unneeded?.topology && downKey === this.#unneeded.downKey) return false;
-    if (when(topology, new Set(down))) return true;
-    this.#unneeded = { topology, downKey };
-    return false;
+    return when === 'first-use' || when(topology);
   }
 
   /** The members that are not known to support the format. A handshake with this node outranks gossip. */

@@ -4,12 +4,11 @@
  * A report is sent until the peer has confirmed it on the current connection. A stable ring sends nothing.
  */
 import { mayBeFencedBy } from '@torc/cluster/quorum/possible-fence';
-import { isRingMajority, type RingVotes, smallestMajorityOf } from '@torc/cluster/quorum/ring-majority';
+import { isMajority, oneVoteEach, smallestMajorityOf, type VoteCounts } from '@torc/cluster/quorum/ring-majority';
 import { type Fitness, MasterElection, type MasterReport, NO_ACTOR } from '@torc/cluster/sentinel/master-election';
-import { lastResortLeadersOf, membersInService } from '@torc/cluster/topology/out-of-service';
+import { lastResortLeadersOf } from '@torc/cluster/topology/out-of-service';
 import { memberOf } from '@torc/cluster/topology/topology';
 import type { MasterReportMessage } from '@torc/wire/peer/sentinel-messages';
-import { ringVoteCounter } from '@torc/ring/membership/ring-votes';
 import type { SlowMembers } from '@torc/ring/membership/slow-members';
 import type { Router } from '@torc/ring/routing/router';
 import type { PickNodeDependencies } from '@torc/ring/shared-parts';
@@ -28,7 +27,7 @@ export class SentinelMaster {
   readonly clients: SentinelClients;
   readonly #deps: SentinelMasterDeps;
   readonly #election: MasterElection;
-  readonly #countVotes: ReturnType<typeof ringVoteCounter>;
+  readonly #ignoresReplicas: boolean;
   /** For each peer, the report that it has confirmed, or that is on its way. */
   readonly #sent = new Map<number, MasterReport>();
   #reachable: ReadonlySet<number> = new Set();
@@ -40,7 +39,7 @@ export class SentinelMaster {
     const { handlers } = deps.peers;
     this.#deps = deps;
     this.clients = new SentinelClients(deps);
-    this.#countVotes = ringVoteCounter(deps);
+    this.#ignoresReplicas = deps.probe.planted('ring-majority-ignores-replicas');
     this.#election = new MasterElection(deps.ring.actor);
     handlers.onRequest('report-master', (from, request) => {
       this.#update({ from, message: request });
@@ -77,7 +76,7 @@ export class SentinelMaster {
 
   /** The fewest members that can elect a master. */
   get quorum(): number {
-    return Math.max(...this.#votes().map(smallestMajorityOf));
+    return smallestMajorityOf(this.#votes());
   }
 
   /** All members, the preferred master first. The replicas of slot 0 come first, because they can lead database 0. */
@@ -130,7 +129,7 @@ export class SentinelMaster {
     const votes = this.#votes();
     const unreachable = new Set(members.filter((actor) => !reachable.has(actor)));
     this.#mayOthersElect =
-      isRingMajority(votes, (actor) => unreachable.has(actor)) ||
+      isMajority(votes, (actor) => unreachable.has(actor)) ||
       mayBeFencedBy(ring.topology, unreachable, ring.votesByReplicas);
     election.update({ members, votes, reachable, fitness, wallMs: clock.wallMs() });
     for (const peer of members) this.#sendReport(peer);
@@ -138,8 +137,8 @@ export class SentinelMaster {
       this.#onChange?.();
   }
 
-  #votes(): RingVotes {
-    return this.#countVotes(membersInService(this.#deps.ring.topology));
+  #votes(): VoteCounts {
+    return this.#ignoresReplicas ? oneVoteEach(this.members) : this.#deps.ring.votesByReplicas;
   }
 
   #sendReport(peer: number): void {

@@ -16,7 +16,7 @@
 import { CodecError, DiskError, Refusal } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import { FEATURE_LUA_FUNCTIONS, FEATURE_ACL_USERS } from '@torc/base/ports/transport';
-import { isRingMajority, oneVoteEach, type RingVotes } from '@torc/cluster/quorum/ring-majority';
+import { isMajority, oneVoteEach, type VoteCounts } from '@torc/cluster/quorum/ring-majority';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Engine } from '@torc/storage/engine';
 import {
@@ -31,7 +31,6 @@ import {
   type SharedDocumentReplica,
 } from '@torc/node/documents/shared-document';
 import { sleep } from '@torc/node/time/sleep';
-import { ringVoteCounter } from '../membership/ring-votes.ts';
 import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
@@ -72,7 +71,7 @@ export interface SharedDocumentExchangeDeps {
   readonly peers: Pick<Peers, 'ask' | 'handlers' | 'hasFeature' | 'isConnected'>;
   readonly actor: number;
   readonly others: () => readonly number[];
-  readonly votes: () => RingVotes;
+  readonly votes: () => VoteCounts;
   readonly replica: SharedDocumentReplica;
   /** Removes the parts that only an earlier release keeps. The exchange with such a peer would otherwise never end. */
   readonly withoutObsoleteParts?: ((document: Uint8Array) => Uint8Array) | undefined;
@@ -87,7 +86,7 @@ export function exchangeInRing(
   withoutObsoleteParts?: SharedDocumentExchangeDeps['withoutObsoleteParts'],
 ): SharedDocumentExchange {
   const { clock, engine, peers, probe, ring } = deps;
-  const members = { actor: ring.actor, others: () => ring.others, votes: ringVoteCounter(deps) };
+  const members = { actor: ring.actor, others: () => ring.others, votes: () => ring.votesByReplicas };
   const hidesPending = probe.planted('settings-never-pending');
   return new SharedDocumentExchange({ clock, engine, peers, replica, withoutObsoleteParts, hidesPending, ...members });
 }
@@ -175,7 +174,7 @@ export class SharedDocumentExchange {
   readMajority(): Promise<boolean> {
     const { peers, votes } = this.#quorum();
     const merged = new Set([this.#deps.actor]);
-    const isEnough = (): boolean => isRingMajority(votes, (actor) => merged.has(actor));
+    const isEnough = (): boolean => isMajority(votes, (actor) => merged.has(actor));
     return new Promise((resolve) => {
       if (isEnough()) resolve(true);
       const exchanges = peers.map(async (actor) => {
@@ -194,7 +193,7 @@ export class SharedDocumentExchange {
     const { peers, votes } = this.#quorum();
     const outcomes = await Promise.all(peers.map((actor) => this.#exchange(actor)));
     const storing = [this.#deps.actor, ...peers.filter((_, at) => outcomes[at])];
-    return isRingMajority(votes, (actor) => storing.includes(actor));
+    return isMajority(votes, (actor) => storing.includes(actor));
   }
 
   /** Waits after a conflict with another member's change. Each member waits differently long, so that one finishes. */
@@ -251,14 +250,14 @@ export class SharedDocumentExchange {
   }
 
   /** Returns the connected peers that keep the document, and the votes of all members that may keep it. */
-  #quorum(): { readonly peers: readonly number[]; readonly votes: RingVotes } {
+  #quorum(): { readonly peers: readonly number[]; readonly votes: VoteCounts } {
     const { others, peers } = this.#deps;
     const connected = others().filter((actor) => this.#isKeeper(actor));
     const absent = others().filter((actor) => !connected.includes(actor) && !peers.isConnected(actor));
     const keepers = [this.#deps.actor, ...connected, ...absent];
-    const votes = this.#deps.votes().map((counts) => new Map([...counts].filter(([actor]) => keepers.includes(actor))));
+    const votes = new Map([...this.#deps.votes()].filter(([actor]) => keepers.includes(actor)));
     // If embedded nodes hold all replicas, no member that stores the document has a vote. Give each of them one.
-    return { peers: connected, votes: votes.map((counts) => (counts.size > 0 ? counts : oneVoteEach(keepers))) };
+    return { peers: connected, votes: votes.size > 0 ? votes : oneVoteEach(keepers) };
   }
 
   #behind(): number[] {

@@ -11,7 +11,7 @@ import type { LeaderHistoryCheck } from './leader-history-check.ts';
 /** A failback removes the topology's note, possibly before this member has dropped its replicas. */
 const AFTER_FAILBACK_MS = 10_000;
 
-export interface FencedReplicaCheckDeps extends PickNodeDependencies<'clock' | 'probe' | 'peers' | 'ring'> {
+export interface FencedReplicaCheckDeps extends PickNodeDependencies<'clock' | 'probe' | 'ring'> {
   readonly leaders: ReplicationHost;
   readonly history: LeaderHistoryCheck;
 }
@@ -60,12 +60,9 @@ export class FencedReplicaCheck implements DeletionCheck {
 
   /** Only the leader answers, and this member does not know which replica that is. */
   async #check(partition: number): Promise<boolean> {
-    const { history, leaders, peers, ring } = this.#deps;
+    const { history, leaders, ring } = this.#deps;
     const others = leaders.partitions.countedOf(partition).filter((actor) => actor !== ring.actor);
-    const able = others.filter((actor) => peers.protocols.has(actor, 6));
-    for (const actor of able) if (await history.checkDropped(partition, actor)) return true;
-    if (others.length === 0) return true;
-    // A leader of release 0.5 cannot answer, and must not hold up a failback.
-    return this.#requiredUntilMs !== Infinity && others.some((one) => !able.includes(one) && peers.isConnected(one));
+    for (const actor of others) if (await history.checkDropped(partition, actor)) return true;
+    return others.length === 0;
   }
 }

@@ -151,8 +151,7 @@ export class LeaderHistoryCheck {
       await this.#stored.load([...witnesses, ...tail]);
       const writes = this.#stored.writesOf([...witnesses, ...tail]);
       for (; (writes.length > 0 || hasForked) && isCurrent(); await sleep(clock, RETRY_MS)) {
-        const others = leaders.partitions.countedOf(partition);
-        for (const leader of others.filter((actor) => peers.protocols.has(actor, 6))) {
+        for (const leader of leaders.partitions.countedOf(partition)) {
           const answer = await this.#ask(leader, horizon, writes);
           if (answer === undefined || !isCurrent()) continue;
           const hasProof = provesLoss(answer, witnesses, horizon);
@@ -166,7 +165,6 @@ export class LeaderHistoryCheck {
           const scan = hasProof ? { leader } : { leader, tail: tailKeys };
           if (await this.#saveAllMissing(partition, scan, horizon, isCurrent)) return true;
         }
-        if (others.some((actor) => peers.isConnected(actor) && !peers.protocols.has(actor, 6))) return true;
         if (clock.monotonicMs() < reportAtMs || !isCurrent()) continue;
         reportAtMs = Infinity;
         await this.#tails.saveUncertain(replica, 0, writes, undefined);
@@ -194,9 +192,7 @@ export class LeaderHistoryCheck {
 
   #unsettledPeersOf(replica: Replica): number[] {
     const { peers, ring } = this.#deps;
-    return otherReplicasOf(replica, ring.actor).filter(
-      (peer) => !this.#isSettled(peer) && peers.isConnected(peer) && peers.protocols.has(peer, 6),
-    );
+    return otherReplicasOf(replica, ring.actor).filter((peer) => !this.#isSettled(peer) && peers.isConnected(peer));
   }
 
   #checkSuccessors(): void {
@@ -219,7 +215,7 @@ export class LeaderHistoryCheck {
   }
 
   #isNeeded(replica: Replica, term: Term): boolean {
-    if (this.#isSkipped || !this.#deps.peers.protocols.has(term.node, 6)) return false;
+    if (this.#isSkipped) return false;
     const check = this.#checkOf(replica);
     const isUpToDate = check.upToDatePeers.get(term.node) === (this.#reachedMs.get(term.node) ?? Number.NaN);
     const isContinued = compareTerms(replica.continuedIn, term) === 0;

@@ -3,8 +3,7 @@
  *
  * 1. The marker is durably removed before the node may send a hint. Without it, no earlier boot counts as isolated.
  * 2. An old copy of the disk brings the marker back, so a peer's list of boots must confirm it.
- * 3. A boot that the marker lacks ends the isolation. It may have run release 0.5, which shares hints and leaves the
- *    marker in place.
+ * 3. A boot that the marker lacks ends the isolation. It may have shared the hints and left the marker in place.
  */
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';

@@ -27,7 +27,6 @@ export class ReplicaStateChangeRequester {
     const { clock, ring, peers, changes } = this.#deps;
     // Try each voter in turn, because a reachable voter may itself be unable to reach a majority.
     for (const actor of changes.proposers) {
-      if (change === 'forked' && actor !== ring.actor && !peers.protocols.has(actor, 6)) continue;
       const deadlineMs = clock.monotonicMs() + WITHIN_MS;
       const answer =
         actor === ring.actor

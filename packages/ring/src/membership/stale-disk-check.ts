@@ -179,7 +179,7 @@ export class StaleDiskCheck {
   async #greet(actor: number): Promise<void> {
     const { peers, clock, start, recoveryStatus, ownBoots, history, marker, node, listener } = this.#deps;
     const reached = this.#connectionCounts.get(actor);
-    if (peers.protocols.has(actor, 6) && !(await this.#checkHistory(actor))) return;
+    if (!(await this.#checkHistory(actor))) return;
     let after: NodeBootCountAndBootId | undefined;
     let isPeerOutdated = false;
     for (;;) {

@@ -11,7 +11,7 @@ import type { HybridTimestampSource } from '@torc/node/time/hybrid-timestamp-sou
 import type { PeerHandlers } from './peer-handlers.ts';
 import type { RingView } from '../membership/ring-view.ts';
 import type { MessageIo } from './message-io.ts';
-import { canShare, type Link, recordProgress } from './outgoing-links.ts';
+import { type Link, recordProgress } from './outgoing-links.ts';
 
 /** A message that grows by this much in a round is arriving over a link that works, however slowly. */
 const MIN_PROGRESS_BYTES = 4096;
@@ -72,9 +72,7 @@ export class Heartbeats {
   }
 
   answer(connection: Connection, isProgress = false): void {
-    const { identity, io } = this.#deps;
-    const beat = this.#ownBeat();
-    io.send(connection, canShare(identity, connection) ? { ...beat, kind: 'beat-answer', isProgress } : beat);
+    this.#deps.io.send(connection, { ...this.#ownBeat(), kind: 'beat-answer', isProgress });
   }
 
   close(): void {

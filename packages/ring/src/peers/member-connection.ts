@@ -17,7 +17,7 @@ import { AnswerMerger } from './answer-merger.ts';
 import type { Heartbeats } from './heartbeats.ts';
 import type { IncomingLinks } from './incoming-links.ts';
 import { type MessageIo, MIN_ANNOUNCED_BYTES, type StallWarnings } from './message-io.ts';
-import { canShare, FIRST_BACKOFF_MS, type Link, type OutgoingLinks, recordProgress } from './outgoing-links.ts';
+import { FIRST_BACKOFF_MS, type Link, type OutgoingLinks, recordProgress } from './outgoing-links.ts';
 import type { PeerHandlers } from './peer-handlers.ts';
 import type { PeerReply } from './peer-request.ts';
 import { receiveMessage } from './receive-message.ts';
@@ -26,7 +26,6 @@ import type { TunnelHost } from './tunnel-host.ts';
 
 export interface MemberConnectionDeps {
   readonly clock: Clock;
-  readonly identity: PeerIdentity;
   readonly stamps: HybridTimestampSource;
   readonly detector: PeerSilenceDetector;
   readonly stallWarnings: StallWarnings;
@@ -114,17 +113,16 @@ export class MemberConnection implements ConnectionHandler {
     if (kind === 'divert') return this.#onDiversion(link, message);
     const nowMs = clock.monotonicMs();
     detector.recordMessage(actor, nowMs);
-    const isProbe = kind === 'beat' && this.#onHeartbeat(link);
+    if (kind === 'beat') this.#onHeartbeat(link);
     if (link.connection === connection) {
       // Reset the backoff here, not on open, or a peer that accepts and then closes would be retried without a pause.
       link.backoffMs = FIRST_BACKOFF_MS;
       // A peer that receives nothing keeps sending these. Any other message may be what an answer is queued behind.
-      if (!isProbe && kind !== 'gossip' && kind !== 'changed-keys' && kind !== 'busy') {
+      if (kind !== 'beat' && kind !== 'gossip' && kind !== 'changed-keys' && kind !== 'busy') {
         link.askedMs = Number.POSITIVE_INFINITY;
         link.answeredMs = nowMs;
         if (kind === 'beat-answer' && message.isProgress) recordProgress(link, nowMs);
-        else if (kind === 'beat-answer' || kind === 'beat')
-          link.beatsAnswered = Math.min(link.beatsAnswered + 1, link.beatsSent);
+        else if (kind === 'beat-answer') link.beatsAnswered = Math.min(link.beatsAnswered + 1, link.beatsSent);
       }
     }
     if (!this.#isTracked) this.#track(kind);
@@ -174,18 +172,14 @@ export class MemberConnection implements ConnectionHandler {
     return this.#merger;
   }
 
-  /** Returns false if the heartbeat is itself an answer, as it is on this node's connection to a peer of protocol 5. */
-  #onHeartbeat(link: Link): boolean {
-    const { heartbeats, identity, outgoing } = this.#deps;
+  #onHeartbeat(link: Link): void {
+    const { heartbeats, outgoing } = this.#deps;
     const connection = this.#connection;
     if (!this.#carriesPeersLink) {
-      const isSharable = canShare(identity, connection);
-      if (this.#origin === 'dialled' && !isSharable) return false;
       this.#carriesPeersLink = true;
-      if (isSharable && !(connection instanceof Tunnel)) outgoing.onPeerLink(link, connection);
+      if (!(connection instanceof Tunnel)) outgoing.onPeerLink(link, connection);
     }
     heartbeats.answer(connection);
-    return true;
   }
 
   /** On a connection that carries only this node's link, `lead` and `run` are acknowledgements and results. */

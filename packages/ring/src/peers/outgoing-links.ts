@@ -1,6 +1,6 @@
 /**
  * Keeps this node's *link* to each other member open: the connection on which it sends, and on which the answers
- * return. Two members of protocol 6 in one data centre share one connection for both their links
+ * return. Two members in one data centre share one connection for both their links
  * (`docs/internals/connections.md`).
  *
  * 1. A link leaves its connection only by closing it, so both sides learn that messages may have been lost.
@@ -25,14 +25,6 @@ import type { TunnelHost } from './tunnel-host.ts';
 
 export const FIRST_BACKOFF_MS = 50;
 const MAX_BACKOFF_MS = 2000;
-
-/** The first protocol whose members share a connection. */
-const SHARING_PROTOCOL = 6;
-
-/** Whether both ends of an open connection can use it for their links. */
-export function canShare(own: PeerIdentity, { peer }: Connection): boolean {
-  return Math.min(protocolOf(own.features), protocolOf(peer?.features ?? [])) >= SHARING_PROTOCOL;
-}
 
 /** The state of this node's link to a peer. The object persists across reconnects. */
 export interface Link {
@@ -242,7 +234,7 @@ export class OutgoingLinks {
     this.#deps.handlers.emit('reached', actor);
   }
 
-  /** Called when a peer has begun to use a direct connection that can be shared for its link. */
+  /** Called when a peer has begun to use a direct connection for its link. */
   onPeerLink(link: Link, connection: Connection): void {
     const wasShared = link.connection === link.peersConnection;
     link.peersConnection = connection;

@@ -7,7 +7,6 @@ import type { PeerRoute } from '@torc/wire/peer/tunnel-messages';
 import { LinkDetour, type LinkDetourDeps } from './link-detour.ts';
 import type { Link, OutgoingLinks } from './outgoing-links.ts';
 import type { Peers } from './peers.ts';
-import { TUNNEL_PROTOCOL } from './tunnel-host.ts';
 
 /** The number of neighbours that are asked in one round. All take turns. */
 const ASKED_PER_ROUND = 4;
@@ -36,7 +35,7 @@ export class RouteFinder {
     handlers.onRound(() => this.#round());
   }
 
-  /** Whether the member knows tunnels, and this node's direct connection to it works. */
+  /** Whether this node's direct connection to the member works. */
   isNeighbour(actor: number): boolean {
     return this.#routeTo(actor)?.length === 0;
   }
@@ -65,8 +64,7 @@ export class RouteFinder {
   #routeTo(actor: number): readonly number[] | undefined {
     const { clock, outgoing } = this.#deps;
     const link = outgoing.links.get(actor);
-    if (link === undefined || !outgoing.protocols.has(actor, TUNNEL_PROTOCOL)) return undefined;
-    return this.#detourOf(link).route(clock.monotonicMs());
+    return link && this.#detourOf(link).route(clock.monotonicMs());
   }
 
   #round(): void {
@@ -98,11 +96,9 @@ export class RouteFinder {
   }
 
   #offers(from: number, targets: readonly number[]): PeerRoute[] {
-    const { outgoing, peers } = this.#deps;
-    if (!outgoing.protocols.has(from, TUNNEL_PROTOCOL)) return [];
     return targets.flatMap((target) => {
       // An idle link may have failed unnoticed.
-      peers.check(target);
+      this.#deps.peers.check(target);
       const via = this.#routeTo(target);
       return via === undefined || via.includes(from) || via.length >= MAX_RELAYS ? [] : [{ target, via }];
     });

@@ -24,9 +24,6 @@ import { Tunnel, TUNNEL_WINDOW_BYTES } from './tunnel.ts';
 import { TunnelCarrier } from './tunnel-carrier.ts';
 import { memberActorIdOf } from './unknown-peers.ts';
 
-/** The first protocol that has tunnels. */
-export const TUNNEL_PROTOCOL = 6;
-
 /** Maximum number of tunnels that one member relays. */
 const MAX_RELAYED_TUNNELS = 256;
 

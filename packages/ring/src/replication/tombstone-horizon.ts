@@ -39,8 +39,6 @@ export interface TombstoneHorizonDeps {
   >;
   readonly graceMs: number;
   eraseForgottenHints(): void;
-  /** Whether some member is known to run release 0.5. */
-  hasOlderMember(): boolean;
   /**
    * Returns the replication protocol instance, or `undefined` until this node has verified that its disk is current and
    * has loaded its partitions.
@@ -103,8 +101,6 @@ export class TombstoneHorizon implements RingPurges {
   /** Every member's clock was a grace period beyond its `oldestStamp` when it announced that. */
   floorOfLaterWrites(key: EngineKey): number {
     const { graceMs, node } = this.#deps;
-    // Release 0.5 runs an EXEC across slots only if the version from WATCH equals the key's own.
-    if (this.#deps.hasOlderMember()) return 0;
     const oldestStamp = Math.min(this.#facts.oldestStamp, this.#lowest('oldestStamp'));
     const everywhere = Math.min(oldestStamp + graceMs * HYBRID_CLOCK_STAMPS_PER_MS, node.stamps.last);
     return Math.max(everywhere, this.#horizonOf(key));

@@ -69,8 +69,7 @@ export type WithdrawalScope = 'queued' | 'uncommitted';
 const NO_BODY = new Uint8Array(0);
 
 /**
- * Returns the entry that withdraws a request. It travels among the commands, so it cannot overtake its request. Earlier
- * releases take it for an empty read that has come too late, and their result matches no attempt.
+ * Returns the entry that withdraws a request. It travels among the commands, so it cannot overtake its request.
  */
 export function withdrawalOf(
   { count, rangeId }: Pick<ForwardedCommand, 'count' | 'rangeId'>,

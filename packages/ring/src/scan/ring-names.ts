@@ -89,7 +89,7 @@ export class RingNames {
     this.#announcedMs.set(bucket, clock.monotonicMs());
     node.engine.parts.keyIndex.start(bucket);
     const message = { kind: 'index-keys', stamp: stamps.last, bucket } as const;
-    for (const actor of ring.others) if (peers.protocols.has(actor, 6)) peers.send(actor, message);
+    for (const actor of ring.others) peers.send(actor, message);
   }
 
   async #serve(ask: Extract<RequestBody, { kind: 'list-names' }>, deadlineMs: number): Promise<ReplyBody> {

@@ -28,6 +28,6 @@ test('an isolation lasts across restarts, until a peer accepts the node', async 
   assert.deepEqual(await isolatedAfter('isolated', 'accepted', 'isolated', 'crash', 'isolated'), [2, 4]);
 });
 
-test('a boot of release 0.5 ends the isolation, because it may have shared the hints', async () => {
+test('a boot that the marker lacks ends the isolation, because it may have shared the hints', async () => {
   assert.deepEqual(await isolatedAfter('isolated', 'older', 'isolated', 'isolated'), [2, 3]);
 });

@@ -8,7 +8,7 @@
  * 3. A deleted user stays as a tombstone, so a node that was down does not restore the user.
  * 4. A change gets a timestamp above the entry that it replaces, regardless of clock skew.
  * 5. Of concurrent changes to one user, a deletion wins, and then an edit that a majority has stored. The size of the
- *    timestamp's step expresses that rank, so that members of release 0.5 merge to the same result.
+ *    timestamp's step expresses that rank, so that rule 2 alone decides a merge.
  * 6. An edit with a majority first *claims* its timestamp, in a tombstone whose name no user can have. Claims are the
  *    ballots of Paxos: of two simultaneous edits, one finds the other's higher claim, and starts again.
  */
@@ -76,7 +76,7 @@ export function withUserChanges(
   const stampOf = (name: string, rules: string | undefined): number => {
     const replaced = document.get(name)?.stamp ?? INITIAL_USER_IMPORT_TIMESTAMP;
     if (replaced > LAST_RANKED_STAMP) return replaced + 1;
-    // The edits of release 0.5 and of settings carry the time, so a deletion must exceed that too.
+    // The edits of settings, and stored ones of release 0.5, carry the time, so a deletion must exceed that too.
     if (rules === undefined) return Math.max(replaced, Math.floor(wallMs)) + DELETION_STEP;
     if (source === 'settings') return Math.max(replaced + MAJORITY_STEP, Math.floor(wallMs));
     return Math.max(replaced + 1, source === 'minority' ? 0 : (source.get(name) ?? 0));

@@ -90,8 +90,7 @@ export function joinRefusalReplyText(error: unknown): string {
 /**
  * Builds the rejection for a new node that asks to join on the client (RESP) port. Any client can use that port, so new
  * nodes must use the peer port instead. The message contains the peer port number, which the joining node extracts with
- * `parsePeerPortRedirect`. A joining node that runs an earlier release does not extract the port and gives up, as
- * intended.
+ * `parsePeerPortRedirect`.
  */
 export function redirectToPeerPortError(node: string, peerPort: number): JoinRefusal {
   return new JoinRefusal('refused', `${node} is not a member; new members must ask at the peer port ${peerPort}`);

@@ -1,7 +1,4 @@
-/**
- * Sends one of the requests defined in `peer-requests.ts` to another node's peer port. Older releases respond only on
- * the client (RESP) port. That port is therefore tried as well, unless this node requires peer authentication.
- */
+/** Sends one of the requests defined in `peer-requests.ts` to another node's peer port. */
 import type { Endpoint, MemberAddress } from '@torc/base/address';
 import { areCompatible, incompatibilityText, PROTOCOL, protocolFeatures } from '@torc/base/protocol';
 import { sendOneRespCommand, AskError } from '../net/ask-server.ts';
@@ -12,7 +9,6 @@ import { type PeerListEntry, memberText } from '../settings/peer-list.ts';
 import {
   parseAddressExchangeReply,
   type AddressExchangeReply,
-  parseMemberAddressesFromStatus,
   parseProtocolFromStatus,
   type JoinerDescription,
   type PeerRequest,
@@ -33,7 +29,7 @@ export interface MemberRequest {
 /** Sends an address request to a member, and returns the reply. Returns `undefined` if no node responds. */
 export async function requestMemberAddresses(
   dialer: PeerDialer,
-  { address: { host, peerPort, respPort }, node, question, signal, onAbsent }: MemberRequest,
+  { address: { host, peerPort }, node, question, signal, onAbsent }: MemberRequest,
 ): Promise<(AddressExchangeReply & { readonly node: string }) | undefined> {
   try {
     const place = { host, port: peerPort, ...(node !== undefined && { node }) };
@@ -43,14 +39,6 @@ export async function requestMemberAddresses(
   } catch (error) {
     if (!(error instanceof DialError)) throw error;
     if (error.failure === 'absent') onAbsent?.();
-    if (error.failure !== 'cut' || !dialer.credentials.methods.includes('none')) return undefined;
-  }
-  try {
-    return parseMemberAddressesFromStatus(
-      await sendOneRespCommand({ host, port: respPort }, ['TORC.STATUS'], { waitMs: REQUEST_TIMEOUT_MS }),
-    );
-  } catch (error) {
-    if (!(error instanceof AskError)) throw error;
     return undefined;
   }
 }
@@ -88,11 +76,7 @@ export async function sendJoinRequest(
   } catch (error) {
     if (!(error instanceof DialError)) throw error;
     if (error.failure === 'needs-password') throw new JoinRefusal('refused', PASSWORD_PROBLEM);
-    if (error.failure !== 'not-a-member') throw new AskError(error.message);
-    throw new JoinRefusal(
-      'refused',
-      `${host}:${respPort} runs a release that cannot add members: upgrade the ring first`,
-    );
+    throw new AskError(error.message);
   }
 }
 

@@ -52,8 +52,7 @@ export function joinRefusalIfIncompatible(
   { features }: SupportedPeerFeatures,
   minProtocol: number = MIN_PROTOCOL,
 ): RefusedTopologyChange | undefined {
-  // Release 0.1 sends no features, and release 0.0 cannot be added to a ring.
-  const protocol = Math.max(1, protocolOf(features ?? []));
+  const protocol = protocolOf(features ?? []);
   if (protocol >= minProtocol && areCompatible(protocol, PROTOCOL)) return undefined;
   const problem = incompatibilityText({ name: node, protocol }, { name: 'the ring', protocol: PROTOCOL });
   return { refused: 'invalid', message: `${problem}. A new node only needs to start with the release of the ring` };

@@ -3,20 +3,20 @@
  * node, and to exchange addresses and clock readings. See `docs/internals/protocols/peer-auth.md`.
  */
 import type { MemberAddress } from '@torc/base/address';
-import { protocolFeatures } from '@torc/base/protocol';
+import { protocolFeatures, UNNUMBERED_PROTOCOL } from '@torc/base/protocol';
 import { normalizeHost, isWildcardAddress } from '../net/endpoint.ts';
 import { isPort } from '../settings/node-address.ts';
 import { type PeerListEntry, memberText, MAX_MEMBERS, parseMember, PeerListError } from '../settings/peer-list.ts';
 import { type JoinSettings, parseJoinSettings } from './setting-differences.ts';
 
 export interface SupportedPeerFeatures {
-  /** The features that the node will announce in its handshakes. Release 0.1 sends none. */
+  /** The features that the node will announce in its handshakes. */
   readonly features?: readonly string[];
 }
 
 /** What a node reports about itself before it is added. */
 export interface JoinerDescription extends SupportedPeerFeatures {
-  /** Releases before 0.4 send none. */
+  /** Set if the node wants to be added as a new member. */
   readonly settings?: JoinSettings;
 }
 
@@ -30,7 +30,7 @@ export type PeerRequest =
   /**
    * A request for the member addresses that the receiver knows. `address` announces the sender's own address. The
    * sender omits it when it is only checking whether another process is already running under its name. `hasMet`
-   * is set if the sender has recorded a boot of the member that it calls. Releases before 0.6 omit it.
+   * is set if the sender has recorded a boot of the member that it calls.
    */
   | {
       readonly kind: 'roll-call';
@@ -48,7 +48,7 @@ export interface AddressExchangeReply {
    * recovering.
    */
   readonly timeMs?: number;
-  /** Set if the responding node stores keys. Releases before 0.4 omit it. */
+  /** Set if the responding node stores keys. */
   readonly hasKeys?: boolean;
   /** The addresses of all members according to the responding node, including its own. */
   readonly places: ReadonlyMap<string, MemberAddress>;
@@ -98,32 +98,7 @@ export function encodeAddressExchangeReply({ places, ...rest }: AddressExchangeR
 }
 
 export function parseAddressExchangeReply(line: string): AddressExchangeReply | undefined {
-  return addressReplyOf(fieldsOf(jsonOf(line)));
-}
-
-/**
- * Extracts a node's name, clock reading and known member addresses from its `TORC.STATUS` output. This is the fallback
- * for older releases, which do not answer the dedicated address request (`roll-call`).
- */
-export function parseMemberAddressesFromStatus(
-  text: string,
-): (AddressExchangeReply & { readonly node: string }) | undefined {
-  const status = fieldsOf(jsonOf(text));
-  const { node, clusterId } = fieldsOf(status['ring']);
-  const presence = addressReplyOf({ ...status, clusterId });
-  return presence && typeof node === 'string' ? { ...presence, node } : undefined;
-}
-
-/** A member's protocol number according to its `TORC.STATUS`. Releases up to 0.5 report only their version. */
-export function parseProtocolFromStatus(text: string): number | undefined {
-  const { ring, version } = fieldsOf(jsonOf(text));
-  const { protocol } = fieldsOf(ring);
-  if (typeof protocol === 'number') return protocol;
-  const minor = ring === undefined ? undefined : /^0\.([0-5])\./.exec(String(version))?.[1];
-  return minor === undefined ? undefined : Number(minor);
-}
-
-function addressReplyOf({ clusterId, processId, timeMs, hasKeys, places }: Fields): AddressExchangeReply | undefined {
+  const { clusterId, processId, timeMs, hasKeys, places } = fieldsOf(jsonOf(line));
   if (typeof clusterId !== 'string' || typeof processId !== 'number') return undefined;
   const entries = Object.entries(fieldsOf(places)).flatMap(([node, told]) => {
     const address = addressOf(told);
@@ -137,6 +112,14 @@ function addressReplyOf({ clusterId, processId, timeMs, hasKeys, places }: Field
     ...(hasKeys === true && { hasKeys }),
     places: new Map(entries.slice(0, MAX_MEMBERS)),
   };
+}
+
+/** A member's protocol number according to its `TORC.STATUS`. Returns `undefined` for any other text. */
+export function parseProtocolFromStatus(text: string): number | undefined {
+  const { ring } = fieldsOf(jsonOf(text));
+  if (ring === undefined) return undefined;
+  const { protocol } = fieldsOf(ring);
+  return typeof protocol === 'number' ? protocol : UNNUMBERED_PROTOCOL;
 }
 
 function addressOf(value: unknown): MemberAddress | undefined {

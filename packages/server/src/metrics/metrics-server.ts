@@ -117,7 +117,6 @@ async function answerOf(url: string, { observed: { ring }, page, rollout }: Sour
       return verdict('caught up', 'not caught up', await rollout.whyNotCaughtUp());
     case '/can-stop':
       return verdict('can stop', 'cannot stop', await rollout.whyNeeded('node'));
-    // Not a query parameter: earlier releases would ignore that, and answer for the node alone.
     case '/can-stop/host':
       return verdict('can stop', 'cannot stop', await rollout.whyNeeded('host'));
     default:

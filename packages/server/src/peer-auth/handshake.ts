@@ -40,7 +40,6 @@ const REFUSALS = {
   'needs-password':
     'the ring has a password that the node outside it lacks: start that node with the current password of an administrator, in --requirepass-file or --aclfile, or give all nodes a --peer-secret-file',
   'wrong-certificate': 'a certificate does not match the name of the node that presented it',
-  'not-a-member': 'the connecting node is not a member, and the other node runs a release that cannot add members',
   'another-node': 'the node listening at that address is not the expected one: check the addresses of the peers',
 } as const;
 

@@ -28,7 +28,7 @@ export interface PeerEndpoint extends Endpoint {
 
 /**
  * Why an outgoing peer connection failed. `absent`: the TCP connection was refused. `cut`: the remote node closed the
- * connection without giving a reason, as older releases do.
+ * connection without giving a reason.
  */
 export type DialFailure = 'absent' | 'unreachable' | 'cut' | 'bad-tls' | RefusalReason;
 

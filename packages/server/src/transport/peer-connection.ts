@@ -247,7 +247,11 @@ export class PeerConnection implements Connection, LinkEvents {
       this.#owner.traffic.receivedMessages += 1;
       if (this.#state === 'open') this.#handler?.received(bytes, start, end);
     } else if (kind === FRAME_KIND_BYE) {
-      this.#end(reasonOf(decodeBye(bytes, start, end)));
+      const bye = decodeBye(bytes, start, end);
+      // A member that has skipped a release must know why it has no peers, or it would report itself as ready.
+      if (bye === 'unnumbered-release')
+        this.#incompatiblePeer = { ...this.#owner.identity, node: this.#dialing?.node ?? '', features: [] };
+      this.#end(reasonOf(bye));
     } else if (kind === FRAME_KIND_HELLO) {
       this.#onHello(bytes, start, end);
     }
@@ -406,6 +410,8 @@ function reasonOf(bye: ByeReason | undefined): CloseReason {
     case 'refused':
     case 'incompatible':
       return bye;
+    case 'unnumbered-release':
+      return 'incompatible';
     case 'another-cluster':
     case 'same-name':
     case 'another-node':

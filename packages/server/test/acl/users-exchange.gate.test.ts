@@ -87,7 +87,7 @@ class World {
         ask: (to, ask) => this.#ask(actor, to, ask),
       },
       actor,
-      votes: () => [new Map(ACTORS.map((one) => [one, 1]))],
+      votes: () => new Map(ACTORS.map((one) => [one, 1])),
       others: () => ACTORS.filter((other) => other !== actor),
       replica: users.document,
     });

@@ -14,13 +14,13 @@ const REASONS = [
   'another-node',
   /** The sender does not support the handshake's protocol version. */
   'unknown-version',
-  /** A retired number. */
-  undefined,
-  /** The protocol numbers are too far apart. Releases up to 0.5 take it for a broken connection. */
+  /** Never sent. Releases 0.1 to 0.5 give this answer to the hello of this release, and send none themselves. */
+  'unnumbered-release',
+  /** The protocol numbers are too far apart. */
   'incompatible',
 ] as const;
 
-export type ByeReason = NonNullable<(typeof REASONS)[number]>;
+export type ByeReason = (typeof REASONS)[number];
 
 export function encodeBye(reason: ByeReason): Uint8Array {
   const place = REASONS.indexOf(reason);

@@ -80,6 +80,7 @@ test('every BYE reason round-trips as one byte, and an unknown reason decodes to
     'same-name',
     'another-node',
     'unknown-version',
+    'unnumbered-release',
     'incompatible',
   ] as const) {
     assert.equal(decodeBye(encodeBye(reason), 0, 1), reason);
