@@ -5,6 +5,7 @@
 import { isUtf8 } from 'node:buffer';
 import { TextDecoder } from 'node:util';
 import { CodecError } from '@torc/base/errors';
+import { encodingOf } from '@torc/server/process/decode-text-file';
 
 /** Enough for any line of an export: 1 MiB at six characters a byte, and then a 17 MiB element in hexadecimal. */
 export const MAX_LINE_BYTES: number = 48 * 1024 * 1024;
@@ -20,11 +21,10 @@ export class LineSplitter {
   #sizeBytes = 0;
   #isAfterCr = false;
 
-  /** `start` has the first two bytes of the input. JSON starts with ASCII, so a zero among them indicates UTF-16. */
-  constructor([first, second]: Uint8Array) {
-    const isLittle = (first === 0xff && second === 0xfe) || (first !== 0 && second === 0);
-    const isBig = (first === 0xfe && second === 0xff) || (first === 0 && second !== 0);
-    if (isLittle || isBig) this.#utf16 = new TextDecoder(isBig ? 'utf-16be' : 'utf-16le', { fatal: true });
+  /** `start` has the first two bytes of the input. */
+  constructor(start: Uint8Array) {
+    const encoding = encodingOf(start);
+    if (encoding !== 'utf-8') this.#utf16 = new TextDecoder(encoding, { fatal: true });
   }
 
   /** Yields the lines that this chunk completes. `undefined` ends the input, and completes the last line. */
