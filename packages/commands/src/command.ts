@@ -126,6 +126,8 @@ export interface CommandInfo {
   /** The Redis version that introduced the command, or the Torc version for Torc's own commands. */
   readonly since: string;
   readonly summary: string;
+  /** Whether only Torc's own programs send the command, so that the reference omits it, and a release may change it. */
+  readonly isInternal: boolean;
   readonly complexity: string;
   /** The arguments after the name, in the grammar of `table/syntax.ts`. */
   readonly syntax: string;

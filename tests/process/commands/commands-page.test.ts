@@ -14,9 +14,12 @@ test('docs/reference/commands.md matches the command table', () => {
   assert.equal(readFileSync(page, 'utf8'), made, 'out of date: npm run docs');
 });
 
-test('the command reference lists every command', () => {
+test('the command reference lists every command, except the internal ones', () => {
   const made = commandsPage();
-  for (const { name } of COMMANDS.rows.flatMap((row) => row.subcommands ?? [row])) {
-    assert.match(made, new RegExp(`^\\| \`${name.replace('|', ' ').replace('.', '\\.').toUpperCase()}[ \`]`, 'm'));
+  for (const row of COMMANDS.rows) {
+    for (const { name } of row.subcommands ?? [row]) {
+      const line = new RegExp(`^\\| \`${name.replace('|', ' ').replace('.', '\\.').toUpperCase()}[ \`]`, 'm');
+      assert.equal(line.test(made), !row.isInternal, name);
+    }
   }
 });

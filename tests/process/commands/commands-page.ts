@@ -24,8 +24,10 @@ const GROUPS: readonly (readonly [CommandGroup, string])[] = [
   ['cluster', 'Cluster'],
 ];
 
+const INTERNAL = COMMANDS.rows.filter(({ isInternal }) => isInternal).map(({ name }) => name);
+
 export function commandsPage(): string {
-  const rows = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]);
+  const rows = COMMANDS.rows.filter(({ isInternal }) => !isInternal).flatMap((row) => row.subcommands ?? [row]);
   const parts = [
     '# Commands',
     `Torc supports the ${rows.length} commands and subcommands on this page. Any other command returns Redis's
@@ -47,6 +49,11 @@ of its keys, \`all\` across the whole ring, and \`here\` on the node or connecti
     const examples = EXAMPLES.filter(({ command }) => names.has(command)).map((example) => exampleText(example));
     parts.push(`\`\`\`text\n${examples.join('\n\n')}\n\`\`\``);
   }
+  const internal = INTERNAL.map((name) => `\`${name.toUpperCase()}\``).join(', ');
+  parts.push(
+    '## Internal commands',
+    `Only Torc's own programs send these, and any release may change them: ${internal}. You may need their names in [ACL rules](acl.md).`,
+  );
   parts.push('## Differences from Redis', differences());
   return `${parts.join('\n\n')}\n`;
 }
@@ -64,7 +71,7 @@ function onRingWord({ keySpecs, name, onRing, publishes }: Command): string {
 
 function differences(): string {
   const lines = [...RULES, ...[...TORC_ONLY_COMMANDS].map(([name, why]) => [name, { why }] as const)]
-    .filter(([name]) => !name.endsWith('|help'))
+    .filter(([name]) => !name.endsWith('|help') && !INTERNAL.includes(name))
     .map(([name, { why }]) => `| \`${name.replace('|', ' ').toUpperCase()}\` | ${why} |`);
   const others = [
     ['`HELP` of any command', 'the text lists the subcommands that Torc supports'],

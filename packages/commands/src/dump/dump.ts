@@ -59,6 +59,7 @@ const dump: CommandTableRow = {
 const torcDump: CommandTableRow = {
   ...dump,
   name: 'torc.dump',
+  isInternal: true,
   since: '0.2.0',
   summary:
     'Returns a part of the DUMP payload without its trailer: the next cursor, the bytes, the expiry time, the number of siblings, and the number of fields that expire. The first and last cursor is 0. The reply is nil if the key is missing, or has changed since the first part.',

@@ -13,6 +13,7 @@ const ARGS_PER_ENTRY = 3;
 
 export const torcSetPending: CommandTableRow = {
   name: 'torc.setpending',
+  isInternal: true,
   since: '0.3.0',
   summary:
     'Makes entries pending for a consumer, even if the stream no longer has them, for `torc import`. With READ, the group also advances to each entry beyond its last delivered ID, and counts it as read.',

@@ -150,6 +150,7 @@ function command(row: CommandTableRow, group: CommandGroup, subcommands?: readon
     tips: row.tips,
     since: row.since,
     summary: row.summary,
+    isInternal: row.isInternal ?? false,
     complexity: row.complexity ?? 'O(1)',
     syntax: row.syntax ?? '',
     subcommands,

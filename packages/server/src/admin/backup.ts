@@ -38,6 +38,7 @@ const MAX_DATABASE_LIST_CHARS = 4096;
 
 export const torcBackupCommand: ServerContainerCommand = {
   name: 'torc.backup',
+  isInternal: true,
   since: '0.2.0',
   helpSince: '0.2.0',
   summary: 'Reads and restores partitions; used by torc backup.',

@@ -23,6 +23,7 @@ interface PeerReport {
 
 export const torcBudgetsCommand: ServerCommandTableRow = {
   name: 'torc.budgets',
+  isInternal: true,
   flags: ['stale', 'no_multi', 'noscript'],
   since: '0.4.0',
   summary: 'Returns the budgets, live bytes and evictions of all members, as JSON; used by imports and restores.',

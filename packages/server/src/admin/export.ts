@@ -41,6 +41,7 @@ const DATABASE_LIST = /^\d{1,3}(,\d{1,3}){0,255}$/;
 
 export const torcExportCommand: ServerContainerCommand = {
   name: 'torc.export',
+  isInternal: true,
   since: '0.7.0',
   helpSince: '0.7.0',
   summary: 'Reads the keys of a snapshot; used by torc export.',

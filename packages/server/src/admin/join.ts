@@ -11,6 +11,7 @@ const MAX_CHARS = 1024;
 
 export const torcJoinCommand: ServerCommandTableRow = {
   name: 'torc.join',
+  isInternal: true,
   flags: ['stale'],
   since: '0.1.0',
   summary:

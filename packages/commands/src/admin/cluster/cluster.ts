@@ -114,6 +114,7 @@ export const cluster: AdminContainerCommand = {
 export const torcSlots: AdminCommandRow = {
   ...slots,
   name: 'torc.slots',
+  isInternal: true,
   flags: ['stale', 'no_multi'],
   since: '0.3.0',
   summary: 'Like CLUSTER SLOTS, but also works with `--cluster-enabled no`.',

@@ -15,6 +15,7 @@ const MAX_CHARS = 100_000;
 
 export const torcRecover: AdminCommandRow = {
   name: 'torc.recover',
+  isInternal: true,
   flags: ['admin', 'stale'],
   since: '0.1.0',
   summary:

@@ -18,6 +18,7 @@ export const torcTopology: AdminCommandRow = {
 
 export const torcVoters: AdminCommandRow = {
   name: 'torc.voters',
+  isInternal: true,
   flags: ['admin', 'stale', 'no_multi'],
   since: '0.1.0',
   summary:
