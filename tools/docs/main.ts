@@ -11,6 +11,7 @@ import { diagram, withDiagram } from '../layers/diagram.ts';
 import { binFolder, root } from '../root.ts';
 import { filesUnder, packageNames } from '../source/files.ts';
 import { BENCHMARKS_CHART, BENCHMARKS_PAGE, benchmarkChart } from './benchmark-chart.ts';
+import { JSON_PAGE, jsonPage } from './json-page.ts';
 
 function run(program: string, args: readonly string[]): void {
   const env = { ...process.env, TORC_WRITE_PAGES: '1' };
@@ -27,9 +28,10 @@ writeFileSync(join(root, 'ARCHITECTURE.md'), architecture);
 
 writeFileSync(join(root, BENCHMARKS_CHART), benchmarkChart(read(BENCHMARKS_PAGE)));
 
-// The API reference is made from the declarations that the compiler emits.
+// The references of the API and of JSON are made from the declarations that the compiler emits.
 run('tsc', ['-b']);
 for (const { path, text } of apiPages()) writeFileSync(join(root, path), text);
+writeFileSync(join(root, JSON_PAGE), jsonPage());
 
 const tests = ['packages', 'tests'].flatMap((folder) => filesUnder(folder, '.test.ts'));
 const writers = tests.filter((path) => /TORC_WRITE_PAGES|generated-page/.test(read(path)));

@@ -1,5 +1,6 @@
 /**
- * The JSON reply of TORC.STATUS, read by `torc status`, `torc ring` and starting members. Field names are public API.
+ * The JSON reply of TORC.STATUS, read by `torc status`, `torc ring` and starting members. `docs/reference/json.md` is
+ * generated from these types.
  */
 import type { FeedCut } from '@torc/node/feed/feed-space-guard';
 import type { KeyIndexStatus } from '@torc/storage/key-index/key-index';
@@ -29,8 +30,10 @@ export type { QuiesceStatus } from '@torc/control/balancing/quiesce-api';
 export type { TopologyHistory, VoterRecoveryReport } from '@torc/control/moves/topology-api';
 
 export interface EngineStatus {
+  /** The keys in this node's replicas. */
   readonly keys: number;
   readonly tables: number;
+  /** The sorted runs that the tables form. */
   readonly runs: number;
   readonly tableBytes: number;
   readonly memoryBytes: number;
@@ -54,11 +57,13 @@ export interface EngineStatus {
 }
 
 export interface NodeStatus {
+  /** The version of this reply's format. */
   readonly statusVersion: number;
   readonly version: string;
   readonly processId: number;
   /** Equal for the running nodes of one machine. Embedded nodes omit it. */
   readonly machineId?: string;
+  /** Increases with each start of the node. */
   readonly boot: number;
   readonly uptimeSeconds: number;
   readonly connections: number;

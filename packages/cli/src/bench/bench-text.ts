@@ -68,7 +68,26 @@ function verdictText({ checked, wrong, failures }: BenchStatistics): string {
   return `${colourText(failures === 0 ? 'green' : 'yellow', 'verified:')} ${reads} checked, all correct${failed}`;
 }
 
-export function benchJson({ figures, seconds, neverBegun, rate, busy, isStopped }: BenchResult): object {
+export interface BenchReport
+  extends Pick<BenchResult['figures'], 'missed' | 'retries' | 'checked' | 'wrong' | 'wrongExamples'>,
+    Pick<BenchResult, 'seconds' | 'neverBegun' | 'busy'>,
+    Readonly<Record<'all' | 'reads' | 'writes', RequestFigures>> {
+  /** Whether a signal ended the run. */
+  readonly stopped: boolean;
+  /** The requested rate per second. */
+  readonly rate: number | null;
+  /** The failed requests, by error code. */
+  readonly failed: Readonly<Record<string, number>>;
+}
+
+interface RequestFigures {
+  readonly answered: number;
+  readonly perSecond: number;
+  /** `mean`, `max`, and percentiles such as `p99`. */
+  readonly latencyMs?: Readonly<Record<string, number>>;
+}
+
+export function benchJson({ figures, seconds, neverBegun, rate, busy, isStopped }: BenchResult): BenchReport {
   const { reads, writes, all, missed, retries, failed, wrong, wrongExamples } = figures;
   return {
     seconds: Number(seconds.toFixed(3)),
@@ -99,7 +118,7 @@ function rowOf(name: string, latencies: LatencyHistogram, seconds: number): Tabl
   };
 }
 
-function jsonOf(latencies: LatencyHistogram, seconds: number): object {
+function jsonOf(latencies: LatencyHistogram, seconds: number): RequestFigures {
   const percentiles = PERCENTILES.map((one) => [`p${one}`, latencies.percentileMs(one)] as const);
   const { count, meanMs, maxMs } = latencies;
   if (count === 0) return { answered: 0, perSecond: 0 };

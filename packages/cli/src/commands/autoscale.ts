@@ -16,7 +16,7 @@ import { readPolicyFile } from '../settings/policy/policy-file.ts';
 import { integerParser } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions, LOGIN_HELP_GROUP, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
-import { printJson } from '../print-json.ts';
+import { jsonLine, printJson } from '../print-json.ts';
 import { SettingsError } from '../settings/settings-error.ts';
 import { flagsOfGroups, restrictFlags } from '../flags/mode-flags.ts';
 import { addExamples } from '../command-help.ts';
@@ -99,7 +99,7 @@ async function advise(policy: Policy, { host, port, credentials, count, json }: 
       const outcome = decision.action === 'hold' ? {} : ({ outcome: 'advised' } as const);
       const record = { timeMs: Date.now(), ...decision, ...outcome, inputs };
       if (made === 0 && !json) process.stdout.write(scalingPolicyText(policy));
-      process.stdout.write(json ? `${JSON.stringify(record)}\n` : scalingDecisionLine(record));
+      process.stdout.write(json ? jsonLine(record) : scalingDecisionLine(record));
       memory = next;
       made += 1;
     } catch (error) {

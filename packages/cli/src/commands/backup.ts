@@ -143,14 +143,14 @@ async function create(archive: BackupArchive, flags: BackupFlags, link: NodeConn
   const summary = backupSummaryOf(await creation.run().finally(() => line.end()));
   const { id, keys, dataBytes, addedBytes, hints } = summary;
   const text = `created the backup ${id}: ${countWithNounText(keys, 'key')}, ${sizeText(dataBytes)} of data, ${sizeText(addedBytes)} added`;
-  print(flags, { ...summary, transferredBytes: link.transferredBytes, pauseMs: creation.pauseMs }, text);
+  printReport(flags, { ...summary, transferredBytes: link.transferredBytes, pauseMs: creation.pauseMs }, text);
   for (const warning of undeliveredHintWarnings(summary)) warn(warning);
   return Object.keys(hints).length > 0 ? EXIT_FAILED : 0;
 }
 
 async function list(archive: BackupArchive, flags: BackupFlags): Promise<number> {
   const backups = await listBackups(archive);
-  print(
+  printReport(
     flags,
     { backups },
     backups.length === 0 ? `there is no backup in ${archive.target.location}` : backupListText(backups),
@@ -163,7 +163,7 @@ async function verify(archive: BackupArchive, flags: BackupFlags): Promise<numbe
   const summary = backupSummaryOf(manifest);
   const problems = await withProgress('verifying', manifest.shares, (add) => findDamage(archive, manifest.shares, add));
   const verdict = problems.length === 0 ? `intact: ${countWithNounText(summary.keys, 'key')}` : 'damaged';
-  print(flags, { ...summary, problems }, [...problems, `the backup ${manifest.id} is ${verdict}`].join('\n'));
+  printReport(flags, { ...summary, problems }, [...problems, `the backup ${manifest.id} is ${verdict}`].join('\n'));
   return problems.length === 0 ? 0 : EXIT_FAILED;
 }
 
@@ -189,7 +189,7 @@ async function restore(archive: BackupArchive, flags: BackupFlags, link: NodeCon
   const verdict = isComplete
     ? `restored the backup ${report.id}: ${countWithNounText(report.keys, 'key')}`
     : `the restore of the backup ${report.id} is incomplete; --resume adds the missing keys`;
-  print(flags, report, [verdict, ...notes].join('\n'));
+  printReport(flags, report, [verdict, ...notes].join('\n'));
   for (const warning of [...report.problems, ...report.notes, ...undeliveredHintWarnings(manifest)]) warn(warning);
   return isComplete ? 0 : EXIT_FAILED;
 }
@@ -201,7 +201,7 @@ async function pruneOld(archive: BackupArchive, flags: BackupFlags, link: NodeCo
   const report = await prune(archive, { keep, isDryRun, isForAllStores, plan, nowMs: Date.now() });
   const verb = isDryRun ? 'would delete' : 'deleted';
   const total = `${verb} ${sizeText(report.freedBytes)}, keeping ${countWithNounText(report.kept.length, 'backup')}`;
-  print(flags, report, [...report.deleted.map((id) => `${verb} ${id}`), total].join('\n'));
+  printReport(flags, report, [...report.deleted.map((id) => `${verb} ${id}`), total].join('\n'));
   const otherCount = report.ofOtherStores.length;
   if (otherCount > 0)
     warn(`kept ${countWithNounText(otherCount, 'backup')} of other stores: --all-stores includes them`);
@@ -247,7 +247,7 @@ function withProgress<T>(
   return work((sizeBytes) => (state.doneBytes += sizeBytes)).finally(() => line.end());
 }
 
-function print({ json }: BackupFlags, report: unknown, text: string): void {
+function printReport({ json }: BackupFlags, report: unknown, text: string): void {
   if (json) printJson(report);
   else process.stdout.write(`${printable(text.trimEnd())}\n`);
 }

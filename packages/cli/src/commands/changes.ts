@@ -10,6 +10,7 @@ import { Command, InvalidArgumentError } from 'commander';
 import { addExamples } from '../command-help.ts';
 import { addDataCommandOptions, type KeyCommandFlags } from '../flags/data-flags.ts';
 import { withStoreConnection } from '../keys/with-store.ts';
+import { jsonLine } from '../print-json.ts';
 
 interface ChangesFlags extends KeyCommandFlags {
   readonly prefix?: string;
@@ -112,12 +113,11 @@ class CursorSaver {
 }
 
 function linesOf({ beginsListing, changes, endsListing }: ChangePage<KeyChange>): string {
-  const lines = [
-    ...(beginsListing ? [{ event: 'listing-begin' }] : []),
-    ...changes.map(({ event, key }) => ({ event, key: toJsonBytes(key) })),
-    ...(endsListing ? [{ event: 'listing-end' }] : []),
-  ];
-  return lines.map((line) => `${JSON.stringify(line)}\n`).join('');
+  return [
+    ...(beginsListing ? [jsonLine({ event: 'listing-begin' } as const)] : []),
+    ...changes.map(({ event, key }) => jsonLine({ event, key: toJsonBytes(key) })),
+    ...(endsListing ? [jsonLine({ event: 'listing-end' } as const)] : []),
+  ].join('');
 }
 
 /** A missing or empty file has no cursor. `trim` also removes a byte order mark. */

@@ -31,7 +31,7 @@ interface Report {
   libraries: number;
   bytes: number;
   readonly lossCounts: Partial<Record<OmittedDataKind, number>>;
-  /** The first `MAX_REPORTED_LOSSES`. Standard error has all of them. */
+  /** The first 1,000. Standard error has all of them. */
   readonly losses: { kind: OmittedDataKind; db: number | null; key: JsonTextOrHexBytes | null; detail: string }[];
   /** The first keys that are in the file, but that not every server can read. */
   readonly warnings: { db: number; key: JsonTextOrHexBytes; detail: string }[];

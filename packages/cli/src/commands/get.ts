@@ -6,7 +6,7 @@ import type { Store } from '@torc/client/api/store';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { Command, Option } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
-import { toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
+import { type JsonTextOrHexBytes, toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
 import { sendCommandToNode, type NodeEndpoint } from '../ask-node.ts';
 import { addKeyOptions, parseKeyArgument, type KeyCommandFlags } from '../flags/data-flags.ts';
 import { integerParser } from '../flags/flag-values.ts';
@@ -131,7 +131,11 @@ function versionRow({ dot, value, expiresAtMs }: Version): TableRow {
   return { 'WRITTEN BY': dot, EXPIRES: expires, VALUE: value === undefined ? 'deleted' : quoteBytes(value) };
 }
 
-function versionJson({ dot, value, expiresAtMs }: Version): object {
+function versionJson({
+  dot,
+  value,
+  expiresAtMs,
+}: Version): Omit<Version, 'value'> & { value: JsonTextOrHexBytes | null } {
   return { dot, value: value === undefined ? null : toJsonBytes(value), expiresAtMs };
 }
 

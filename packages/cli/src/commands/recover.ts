@@ -27,7 +27,7 @@ interface RecoverFlags extends NodeConnectionFlags {
   readonly acceptLoss: boolean;
 }
 
-interface Shown extends Omit<StuckPartition, 'step' | 'at'> {
+interface RecoveryEntry extends Omit<StuckPartition, 'step' | 'at'> {
   /** The partition's first and last slot. */
   readonly slots: readonly [number, number];
 }
@@ -62,7 +62,7 @@ async function recover({ host, port, credentials, json, acceptLoss: isAccepted }
   const askMember: RespCommandSender = async (at, words, waitMs) =>
     replyText(await sendCommandToNode({ ...at, credentials }, words, waitMs));
   const found = await findPartitionsUnableToElectLeader(status, askMember);
-  const partitions = found.map(({ placementClass, partition, left, lost }): Shown => {
+  const partitions = found.map(({ placementClass, partition, left, lost }): RecoveryEntry => {
     const [first, count] = placementClass === UNSHARDED_PLACEMENT_CLASS ? [0, SLOT_COUNT] : [partition * width, width];
     return { placementClass, partition, slots: [first, first + count - 1], left, lost };
   });
@@ -108,7 +108,7 @@ function verdict(isAccepted: boolean, stuck: number): string {
 }
 
 /** Prints one paragraph for each group of partitions with the same lost and surviving replicas. */
-function lossText(partitions: readonly Shown[]): string {
+function lossText(partitions: readonly RecoveryEntry[]): string {
   if (partitions.length === 0) return 'Nothing to recover: every partition has enough replicas to elect a leader.\n';
   const alike = new Map<string, { readonly ranges: [number, number][]; readonly databases: number[] }>();
   for (const { placementClass, partition, left, lost, slots } of partitions) {

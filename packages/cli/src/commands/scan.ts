@@ -18,6 +18,7 @@ import { integerParser } from '../flags/flag-values.ts';
 import { COLLECTION_READERS } from '../keys/collection-reader.ts';
 import { EXIT_FAILED, withStoreConnection } from '../keys/with-store.ts';
 import { addExamples } from '../command-help.ts';
+import { jsonLine } from '../print-json.ts';
 
 const BOUNDS = ['gt', 'gte', 'lt', 'lte'] as const;
 
@@ -101,7 +102,7 @@ async function scan(flags: ScanFlags): Promise<void> {
       if (!count && !process.stdout.write(lineOf(key, flags))) await once(process.stdout, 'drain');
       if (shown === limit) break;
     }
-    if (count) process.stdout.write(flags.json ? `${JSON.stringify({ count: shown })}\n` : `${shown}\n`);
+    if (count) process.stdout.write(flags.json ? jsonLine({ count: shown }) : `${shown}\n`);
     return shown === 0 ? EXIT_FAILED : 0;
   });
 }
@@ -170,7 +171,7 @@ function wantedOf({ match, prefix = '' }: ScanFlags): { readonly prefix: Uint8Ar
  * Formats one key as an output line. By default the key is escaped on a terminal, and written as raw bytes otherwise.
  */
 function lineOf(key: Buffer, { json, hex }: ScanFlags): string | Uint8Array {
-  if (json) return `${JSON.stringify({ key: toJsonBytes(key) })}\n`;
+  if (json) return jsonLine({ key: toJsonBytes(key) });
   if (hex) return `${key.toString('hex')}\n`;
   return process.stdout.isTTY ? `${printableValue(key)}\n` : Buffer.concat([key, Buffer.from('\n')]);
 }

@@ -1,6 +1,7 @@
 /** `torc status`: shows the health of a standalone node, or of every member of a ring. */
 import process from 'node:process';
 import { Command } from 'commander';
+import type { NodeStatusWithClockOffset, ReportedRingStatus } from '@torc/server/health/cluster-view';
 import { AskError } from '@torc/server/net/ask-server';
 import { ringProblems, ringWarnings, standaloneProblems, standaloneWarnings } from '@torc/server/health/problems';
 import { crossSlotSummaryOf } from '@torc/server/health/cross-slot-summary';
@@ -63,19 +64,22 @@ async function status({ host, port, credentials, json }: NodeConnectionFlags): P
   return problems.length === 0 ? WELL : NOT_WELL;
 }
 
+type OptionalRingFields = Partial<Pick<ReportedRingStatus, 'standing' | 'epoch' | 'exchanges' | 'crossSlot'>>;
+
+interface NodeJson extends Partial<Omit<NodeStatusWithClockOffset, 'ring' | 'places' | 'changes'>>, OptionalRingFields {
+  readonly node: string;
+  /** Why the member could not be asked. All other fields are then absent. */
+  readonly error?: string;
+}
+
 /**
  * Builds one member's entry in the JSON output of `torc status`. Fields that describe the whole ring are left out,
  * because they are the same for all members.
  */
-function nodeJson(node: string, answer: Awaited<ReturnType<typeof fetchNodeStatus>> | AskError): object {
+function nodeJson(node: string, answer: NodeStatusWithClockOffset | AskError): NodeJson {
   if (answer instanceof AskError) return { node, error: answer.message };
   const { ring, places: _, changes: __, ...own } = answer;
-  return {
-    node,
-    standing: ring?.standing,
-    epoch: ring?.epoch,
-    exchanges: ring?.exchanges,
-    crossSlot: ring?.crossSlot,
-    ...own,
-  };
+  if (ring === undefined) return { node, ...own };
+  const { standing, epoch, exchanges, crossSlot } = ring;
+  return { node, standing, epoch, exchanges, ...(crossSlot && { crossSlot }), ...own };
 }

@@ -1,5 +1,5 @@
 /** Formats the results of `torc verify` and `torc repair --wait` as text or JSON. */
-import { toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
+import { type JsonTextOrHexBytes, toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
 import { countWithNounText } from '../table.ts';
 import type { PartitionComparison } from './compare-replicas.ts';
 
@@ -10,7 +10,17 @@ const SHOWN_KEYS = 5;
 
 type Difference = PartitionComparison['differences'][0];
 
-export function replicaComparisonJson(results: readonly PartitionComparison[]): object {
+interface DifferenceJson extends Pick<Difference, 'leader' | 'leaves' | 'pages'> {
+  readonly follower: string;
+  readonly keys: readonly (Omit<Difference['keys'][0], 'key'> & { readonly key: JsonTextOrHexBytes })[];
+}
+
+export type ComparisonJson = ReturnType<typeof countsOf> & {
+  /** The partitions that differ, have been repaired, or could not be compared. */
+  readonly partitions: readonly (Omit<PartitionComparison, 'differences'> & { differences: DifferenceJson[] })[];
+};
+
+export function replicaComparisonJson(results: readonly PartitionComparison[]): ComparisonJson {
   const notable = results.filter(({ verdict, differences }) => verdict !== 'equal' || differences.length > 0);
   const partitions = notable.map(({ differences, ...result }) => ({
     ...result,

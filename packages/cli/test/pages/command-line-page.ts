@@ -30,6 +30,11 @@ So is a flag that is repeated with another value, so give a list in one flag: \`
 
 **Colours** are only used on terminals. Set \`NO_COLOR\` to turn them off.
 
+**Other spellings.** \`torc --version\` prints the release, and so do \`-v\`, \`-V\` and \`torc version\`. \`torc help get\` is
+\`torc get --help\`, \`set\` is \`put\`, and \`delete\` is \`del\`. A command's name may be in capitals.
+
+**JSON.** [JSON output](json.md) lists the fields that \`--json\` prints.
+
 **Shell completion** is available for bash, zsh and fish: see \`torc completion --help\`.
 `;
 

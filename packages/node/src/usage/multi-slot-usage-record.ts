@@ -35,7 +35,7 @@ export interface MultiSlotCommandExample {
 
 export interface AffectedCommand extends UsageGroup {
   readonly effect: MultiSlotUsageKind;
-  /** The wall-clock time of a use within `COUNT_SAVE_INTERVAL_MS` of the latest. */
+  /** The wall-clock time of a use within 10 s of the latest. */
   readonly atMs: number;
 }
 
