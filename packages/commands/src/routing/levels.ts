@@ -26,13 +26,12 @@ export function writeLevelIn({ node, session }: Client, db: number): Level {
 }
 
 export function consistencyLevelOf(call: Call, command: LevelTraits): Level {
-  const level = explicitConsistencyLevelOf(call, command) ?? implicitLevelOf(call, command);
-  return !command.writes && readsAtLeader(call) ? leaderLevelOf(level) : level;
-}
-
-function implicitLevelOf(call: Call, command: LevelTraits): Level {
-  if (command.databases !== undefined) return levelAcross(call, databasesOf(call, command), command.writes);
-  return command.writes ? writeLevelIn(call, call.db) : readLevelIn(call, call.db);
+  const { databases, optionsAt, writes } = command;
+  let level = optionsAt === undefined ? undefined : explicitConsistencyLevelOf(call, command);
+  if (databases !== undefined) level ??= levelAcross(call, databasesOf(call, command), writes);
+  if (writes) return level ?? writeLevelIn(call, call.db);
+  level ??= readLevelIn(call, call.db);
+  return readsAtLeader(call) ? leaderLevelOf(level) : level;
 }
 
 function levelAcross(client: Client, databases: readonly number[], writes: boolean): Level {

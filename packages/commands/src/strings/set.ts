@@ -11,7 +11,7 @@ import {
   setKeyToArgValue,
   requireKeyAndValueSizeLimits,
 } from '../key-access.ts';
-import { notifySetAndExpireEvents } from '../pubsub/notify.ts';
+import { notifyKeyspaceEvent, notifySetAndExpireEvents } from '../pubsub/notify.ts';
 import { OK_REPLY, INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { type ExpiryOption, positiveExpiryTimeMsOf } from '../values/expiry.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
@@ -35,14 +35,15 @@ const set: CommandTableRow = {
     'key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ digest | IFDNE digest] [GET] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time | KEEPTTL]',
   isQuick: true,
   checkLimits: (call) => requireKeyAndValueSizeLimits(call, 1, argLength(call.args, 2)),
-  isBlind: (args) => !hasKeywordArg(args, 3, 'nx', 'xx', 'get', 'keepttl') && !hasValueComparisonOption(args, 3),
-  replyIfChanged: (args) => (hasKeywordArg(args, 3, 'get') ? undefined : OK_REPLY),
+  isBlind: (args) =>
+    args.count === 3 || !(hasKeywordArg(args, 3, 'nx', 'xx', 'get', 'keepttl') || hasValueComparisonOption(args, 3)),
+  replyIfChanged: (args) => (args.count > 3 && hasKeywordArg(args, 3, 'get') ? undefined : OK_REPLY),
   keyAccess: (args) => (hasKeywordArg(args, 3, 'get') ? KEY_READ_PERMISSION | WRITE_ACCESS : WRITE_ACCESS),
   run(call): void {
     const { args, reply } = call;
     if (args.count === 3) {
       setKeyToArgValue(call, 1, 2);
-      notifySetAndExpireEvents(call, 1);
+      notifyKeyspaceEvent(call, 'set', 1);
       return reply.ok();
     }
     if (!options.parse(call, 3, 'set')) return reply.error(SYNTAX_ERROR);

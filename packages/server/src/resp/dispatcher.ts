@@ -8,6 +8,7 @@ import type { Command, CommandStep } from '@torc/commands/command';
 import type { CommandWait, WaitingCall } from '@torc/commands/command-waits';
 import { dispatch } from '@torc/commands/dispatch';
 import { execute, requestBytesOf } from '@torc/commands/execute';
+import type { OrderedCommand } from '@torc/commands/plan-runner';
 import { beginHint, beginLocal, endHint, endLocal } from '@torc/commands/routing/fast-path';
 import { isLevelOfOneNode } from '@torc/commands/routing/levels';
 import { CommandPlan, planCommand } from '@torc/commands/routing/plan';
@@ -140,7 +141,8 @@ export class Dispatcher {
   #blocks(command: BlockingCommand): boolean {
     const timeoutMs = blockingTimeoutMsOf(command, this.#call.args);
     if (timeoutMs === undefined) return false;
-    if (this.#ring.any && this.#ring.mustWaitForEarlier(planCommand(this.#plan, command))) this.#decoder.rewind();
+    if (this.#ring.any) this.#ring.admit(planCommand(this.#plan, command));
+    if (this.#ring.isWaiting) this.#decoder.rewind();
     else if (!this.#isPaused(command)) {
       this.forgetWait();
       if (this.#server.monitors.any) this.#server.monitors.feed(this.#call, command);
@@ -156,18 +158,19 @@ export class Dispatcher {
     const sizeBytes = requestBytesOf(call, command);
     call.node.warnOfStall(sizeBytes);
     const plan = planCommand(this.#plan, command);
-    if (ring.any && ring.mustWaitForEarlier(plan)) {
+    const previous = ring.any ? ring.admit(plan) : undefined;
+    if (ring.isWaiting) {
       this.#decoder.rewind();
       return false;
     }
     if (plan.route === 'here') return this.#runLocally(command);
-    const mayRunHere = plan.hasFastPath && !ring.followsPending && this.#waiting?.step?.kind !== 'forward';
+    const mayRunHere = plan.hasFastPath && previous === undefined && this.#waiting?.step?.kind !== 'forward';
     if (mayRunHere && beginLocal(plan, local)) return this.#runOnReplica(plan, local, sizeBytes);
     if (this.#server.pauses.isOn && this.#isPaused(command)) return false;
     const mayBeHint = mayRunHere && command.writes && isLevelOfOneNode(plan.level);
     if (mayBeHint && sizeBytes <= call.node.workMemory.largeBytes && beginHint(plan))
       return this.#runAsHint(plan, sizeBytes);
-    this.#forward(plan, sizeBytes);
+    this.#forward(plan, sizeBytes, previous);
     return false;
   }
 
@@ -267,7 +270,7 @@ export class Dispatcher {
     this.begun = undefined;
   }
 
-  #forward(plan: CommandPlan, sizeBytes: number): void {
+  #forward(plan: CommandPlan, sizeBytes: number, previous?: OrderedCommand): void {
     const { monitors } = this.#server;
     if (monitors.any) monitors.abandon(this.#call.session);
     if (sizeBytes > this.#call.node.workMemory.largeBytes && this.#waitsForMemory(plan, sizeBytes)) return;
@@ -276,7 +279,7 @@ export class Dispatcher {
     if (layoutPause !== undefined) return this.#postpone({ reason: 'pause', until: layoutPause });
     if (monitors.any) monitors.feed(this.#call, plan.command);
     this.#wasForwarded = true;
-    this.#ring.start(plan, sizeBytes);
+    this.#ring.start(plan, sizeBytes, previous);
   }
 
   #isPaused(command: Command): boolean {

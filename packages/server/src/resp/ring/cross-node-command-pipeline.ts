@@ -92,8 +92,6 @@ export class CrossNodeCommandPipeline {
   readonly #replies: ReplyQueue;
   readonly #host: PipelineHost;
   readonly #runner = new PlanRunner();
-  /** The pending command that the current command follows. */
-  #previous: OrderedCommand | undefined = undefined;
   /** The pending command for which the next command waits: its predecessor, or a barrier. */
   #awaited: OrderedCommand | undefined = undefined;
   /** The newest log batch whose sync a reply has waited for. */
@@ -130,38 +128,30 @@ export class CrossNodeCommandPipeline {
   }
 
   /**
-   * Whether this command must wait for earlier commands of the connection that are still in progress. It must if it
-   * runs only after all earlier ones, or if it conflicts with one whose request it cannot follow. Call it only if
-   * `any`.
+   * Sets `isWaiting` if a command must wait for the earlier ones that are in progress. Otherwise returns the one whose
+   * request it follows, if any: it must then be routed. Call it only while a reply is outstanding.
    */
-  mustWaitForEarlier(plan: CommandPlan): boolean {
-    this.#previous = undefined;
+  admit(plan: CommandPlan): OrderedCommand | undefined {
     // A barrier also waits until the earlier replies have been written, because writing them may change the session.
     this.isWaiting = plan.isBarrier || plan.command.blocking !== undefined;
-    if (this.isWaiting || plan.route === 'here') return this.isWaiting;
+    if (this.isWaiting || plan.route === 'here') return undefined;
     const previous = this.#runner.predecessorOf(plan);
-    this.isWaiting = !mayStartAfter(plan, previous);
-    if (this.isWaiting) this.#awaited = previous;
-    else this.#previous = previous;
-    return this.isWaiting;
-  }
-
-  /** Whether the command just given to `mustWaitForEarlier` follows a pending request, so that it must be routed. */
-  get followsPending(): boolean {
-    return this.any && this.#previous !== undefined;
+    if (mayStartAfter(plan, previous)) return previous;
+    this.isWaiting = true;
+    this.#awaited = previous;
+    return undefined;
   }
 
   /** Starts a command that involves other nodes, and reserves its place in the reply order. */
-  start(plan: CommandPlan, sizeBytes: number): void {
+  start(plan: CommandPlan, sizeBytes: number, previous: OrderedCommand | undefined): void {
     const call = this.#call;
     const { command } = plan;
     const { ringHost: host, server, session } = call;
     if (host === undefined) return;
     const slot = new PendingSlot(this, command);
     slot.isSmall = sizeBytes <= SMALL_BYTES && command.hasShortReply(call.args);
-    slot.follows = this.followsPending;
-    this.#runner.add(slot, plan, slot.follows ? this.#previous : undefined);
-    this.#previous = undefined;
+    slot.follows = previous !== undefined;
+    this.#runner.add(slot, plan, previous);
     if (plan.isBarrier) this.#awaited = slot;
     if (session.replies !== 'on') {
       session.skipReply();
@@ -189,8 +179,10 @@ export class CrossNodeCommandPipeline {
   /** @internal The reply of a forwarded command has arrived. */
   onForwarded(slot: PendingSlot, reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallArgsAndSession): void {
     slot.requestMemory?.release();
-    if (typeof reply === 'function' || slot.replies === 0) return this.#settleLater(slot, reply, tookUs, caller);
-    this.#count(slot, tookUs, caller, reply.bytes, reply.start, reply.end);
+    if (typeof reply === 'function' || slot.replies === 0)
+      return this.#settleLater(slot, toReplyRenderer(reply), tookUs, caller);
+    this.#call.server.stats.forwarded(slot.command, tookUs, reply.bytes, reply.start, reply.end, caller);
+    slot.endSample?.(tookUs, reply.end - reply.start, 0);
     this.#settle(slot, reply);
   }
 
@@ -199,38 +191,15 @@ export class CrossNodeCommandPipeline {
    * update is created in this separate method. If it were created in `onForwarded`, V8 would allocate a closure context
    * on every call of `onForwarded`.
    */
-  #settleLater(slot: PendingSlot, reply: ByteRange | ReplyRenderer, tookUs: number, caller: CallArgsAndSession): void {
-    this.#settleRender(slot, toReplyRenderer(reply), ({ bytes, end }, begin, renderUs) =>
-      this.#count(slot, tookUs + renderUs, caller, bytes, begin, end),
-    );
-  }
-
-  #count(
-    slot: PendingSlot,
-    tookUs: number,
-    caller: CallArgsAndSession,
-    bytes: Uint8Array,
-    begin: number,
-    end: number,
-  ): void {
-    this.#call.server.stats.forwarded(slot.command, tookUs, bytes, begin, end, caller);
-    slot.endSample?.(tookUs, end - begin, 0);
-  }
-
-  /**
-   * Completes a pending command with `render`, the function that writes its reply. `count` is called after the reply
-   * has been written, to update the statistics. `renderUs` matters for commands such as LCS, which run in `render`.
-   */
-  #settleRender(
-    slot: ReplySlot,
-    render: ReplyRenderer,
-    count: (reply: ReplyBuffer, begin: number, renderUs: number) => void,
-  ): void {
-    const { clock } = this.#call.server;
+  #settleLater(slot: PendingSlot, render: ReplyRenderer, tookUs: number, caller: CallArgsAndSession): void {
+    const { clock, stats } = this.#call.server;
     const write: ReplyRenderer = (reply) => {
       const [begin, beganMs] = [reply.end, clock.monotonicMs()];
       renderWhole(render, reply);
-      count(reply, begin, (clock.monotonicMs() - beganMs) * 1000);
+      // Commands such as LCS run in `render`.
+      const totalUs = tookUs + (clock.monotonicMs() - beganMs) * 1000;
+      stats.forwarded(slot.command, totalUs, reply.bytes, begin, reply.end, caller);
+      slot.endSample?.(totalUs, reply.end - begin, 0);
       if (slot.replies === 0) reply.end = begin;
     };
     if (render.hasFailed === true) write.hasFailed = true;

@@ -57,6 +57,8 @@ export class ReplySlot extends OrderedCommand {
 export class ReplyQueue {
   /** The number of slots that `drain` has written so far. */
   dequeuedCount = 0;
+  /** The size of the replies that have arrived and are not written yet. */
+  heldBytes = 0;
   readonly #slots: ReplySlot[] = [];
   readonly #onWritten: (isRead: boolean) => void;
   /** The number of slots with `isSmall`, and of those among them that follow another. */
@@ -64,7 +66,6 @@ export class ReplyQueue {
   #smallFollowerCount = 0;
   /** Whether the last command that ended has failed. All replies then count as long. */
   #hasFailed = false;
-  #heldBytes = 0;
   #estimatedBytes = FIRST_ESTIMATE_BYTES;
 
   /** `onWritten` is called for each reply that `drain` has written. */
@@ -95,12 +96,7 @@ export class ReplyQueue {
     const { length } = this.#slots;
     if (length >= MAX_IN_PROGRESS || length - this.#smallFollowerCount >= MAX_COUNTED) return true;
     const longCount = this.#hasFailed ? length : length - this.#smallCount;
-    return longCount * this.#estimatedBytes >= MAX_BYTES || this.#heldBytes >= MAX_BYTES;
-  }
-
-  /** The size of the replies that have arrived and are not written yet. */
-  get heldBytes(): number {
-    return this.#heldBytes;
+    return longCount * this.#estimatedBytes >= MAX_BYTES || this.heldBytes >= MAX_BYTES;
   }
 
   /** Reserves a place in the reply order for a command that is starting. */
@@ -167,7 +163,7 @@ export class ReplyQueue {
       this.#countSmall(slot, -1);
       if (typeof reply === 'function') reply(into);
       else into.range(reply as ByteRange);
-      this.#heldBytes -= heldBytes;
+      this.heldBytes -= heldBytes;
       this.dequeuedCount += 1;
       for (let i = 0; i < replies; i += 1) this.#onWritten(isRead);
     }
@@ -183,7 +179,7 @@ export class ReplyQueue {
   #fill(slot: ReplySlot, reply: ByteRange | ReplyRenderer): void {
     const bytes = typeof reply === 'function' ? (reply.heldBytes ?? 0) : reply.length;
     const heldBytes = bytes > MEMORY_ACCOUNTING_MIN_REPLY_BYTES ? bytes : 0;
-    this.#heldBytes += heldBytes - slot.heldBytes;
+    this.heldBytes += heldBytes - slot.heldBytes;
     slot.heldBytes = heldBytes;
     slot.reply = reply;
   }
