@@ -59,7 +59,7 @@ export const ERROR_PREFIX_BY_REJECTION_CODE: Readonly<Record<RejectedOutcome['co
   'batch-too-large': 'ERR',
 };
 
-export function renderRejectedRequest(outcome: RejectedOutcome): ReplyRenderer {
+export function renderRejectedRequest(outcome: Pick<RejectedOutcome, 'code' | 'text'>): ReplyRenderer {
   const text = `${ERROR_PREFIX_BY_REJECTION_CODE[outcome.code]} ${outcome.text}`;
   const render: ReplyRenderer = (reply) => reply.error(text);
   render.hasFailed = true;

@@ -42,6 +42,7 @@ export interface Membership {
     readonly runningRequest: RequestId | undefined;
     writeAside(partition: number, work: () => void, completes?: RequestId): boolean;
   };
+  readonly relocation: { allowsOtherSlot(db: number): boolean };
   readonly recoveryStatus: { update(): void };
   leave(): Promise<void>;
 }

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
-import { Cursors } from '@torc/ring/scan/cursor';
+import { Cursors } from '@torc/node/store/scan-cursor';
 import { MAX_DEAD_RECORDS_PER_PAGE } from '@torc/node/store/key-walk';
 import { StoredKeyReader } from '@torc/node/store/stored-key-reader';
 import { type PlainReply, SimRing } from '@torc/testkit/sim-ring';

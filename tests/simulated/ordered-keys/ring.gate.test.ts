@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DEFAULT_LIMITS } from '@torc/node/limits';
-import { Cursors } from '@torc/ring/scan/cursor';
+import { Cursors } from '@torc/node/store/scan-cursor';
 import { Snapshot } from '@torc/storage/read/snapshot';
 import { nameFilesIn } from '@torc/storage/sstable/names';
 import { type Pipeline, SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';

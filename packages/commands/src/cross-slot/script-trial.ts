@@ -7,8 +7,8 @@
  * 2. A script may loop on made-up data, so a trial ends as soon as it stops finding missing records.
  */
 import { ResourceLimitError } from '@torc/lua/runtime/errors';
-import { isRestartFor, Restart } from '@torc/node/scheduling/restart';
-import { type AcquiredRecords, RECORDS_MISSING } from '@torc/ring/transactions/acquired-records';
+import { isRestartFor, RECORDS_MISSING, Restart } from '@torc/node/scheduling/restart';
+import type { AcquiredRecords } from '@torc/ring/transactions/acquired-records';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { errorReplyOfException } from '../errors.ts';

@@ -1,6 +1,5 @@
 /** TORC.FEED: starts, stops and reads the change feed of the selected database (`docs/using/change-feed.md`). */
 import { STREAM } from '@torc/base/record/value-type';
-import { rejectedOutcome } from '@torc/ring/outcome';
 import type { FeedEdit } from '@torc/wire/peer/feed-messages';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -76,9 +75,10 @@ async function start(call: Call): Promise<ReplyRenderer> {
 async function edit({ db, node, ringHost }: Call, wanted: FeedEdit): Promise<ReplyRenderer> {
   const failed = await (ringHost === undefined ? node.feeds.editAll(db, wanted) : ringHost.ring.editFeed(db, wanted));
   if (failed === undefined) return (reply) => reply.ok();
-  return renderRejectedRequest(
-    rejectedOutcome(failed.code, `${failed.text}; some partitions may have changed: repeat it`),
-  );
+  return renderRejectedRequest({
+    code: failed.code,
+    text: `${failed.text}; some partitions may have changed: repeat it`,
+  });
 }
 
 async function info(call: Call): Promise<ReplyRenderer> {

@@ -6,7 +6,6 @@ import { type HeadType, PAGED_STRING } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { reassignPagesToKey, copyPages } from '@torc/collections/copy';
 import { PagedString } from '@torc/collections/types/paged-string';
-import { memberOf } from '@torc/control/member';
 import type { EngineKey } from '@torc/storage/key';
 import { type CommandArgs, isKeywordArg, parseNumberArgs, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -198,7 +197,7 @@ function keepsPages(call: Call, source: Collection, from: Place, to: Place): boo
   const key = argBytes(call, to.arg);
   const isSameSlot = slotOf(identity.position) === slotOf(ringPositionOf(key.bytes, key.start, key.end));
   const mayDiffer = (): boolean =>
-    call.origin.crossSlot === undefined && memberOf(call.node)?.relocation.allowsOtherSlot(to.db) === true;
+    call.origin.crossSlot === undefined && call.node.member?.relocation.allowsOtherSlot(to.db) === true;
   return (isSameSlot || mayDiffer()) && reassignPagesToKey(source, key);
 }
 

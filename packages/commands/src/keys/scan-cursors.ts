@@ -13,7 +13,7 @@
  * 2. A token is never a cursor that a scan of the ring returns (`@torc/ring/scan/cursor`), which has another order.
  */
 import type { ScanResumePoint } from '@torc/node/store/record-walk';
-import { CURSORS_PER_RING_POSITION, localToken } from '@torc/ring/scan/cursor';
+import { CURSORS_PER_RING_POSITION, localToken } from '@torc/node/store/scan-cursor';
 
 /** A token holds a counter, and the node's boot number, which tells it from the tokens before a restart. */
 const TOKENS: number = 2 ** 15;

@@ -16,7 +16,7 @@ import {
   END_CURSOR,
   firstCursorAtRingPosition,
   isLocalCursor,
-} from '@torc/ring/scan/cursor';
+} from '@torc/node/store/scan-cursor';
 
 const CURSORS_PER_CELL: number = firstCursorAtRingPosition(2 ** 12);
 

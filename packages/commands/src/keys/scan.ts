@@ -3,7 +3,6 @@ import { assert } from '@torc/base/assert';
 import { Glob } from '@torc/base/glob';
 import { COLLECTION_PAGE_VALUE_TYPE, TYPE_NAMES, type ValueType } from '@torc/base/record/value-type';
 import type { KeyVisitor, KeyWalkOptions, NextScanPageStart } from '@torc/node/store/key-walk';
-import type { RejectedOutcome } from '@torc/ring/outcome';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { KeyFilter } from '../acl/rights.ts';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
@@ -82,7 +81,7 @@ async function scanPage(call: Call, isExact: boolean): Promise<ReplyRenderer> {
   const reply = new ScanReply(call, asked, { mayBeShort: !isExact, isLocal: ringHost === undefined });
   const { builder } = reply;
   const ordered = mayUseNameOrder(call, asked, builder) ? await pageOfPrefix(call, asked, builder, isExact) : undefined;
-  if (ordered !== undefined) return 'outcome' in ordered ? renderRejectedRequest(ordered) : render(ordered);
+  if (ordered !== undefined) return ordered;
   if (ringHost !== undefined) return scanRing(call, ringHost, asked, reply, isExact);
   if (isExact && call.server.scanCursors.isForgotten(db, builder.cursor)) return renderError(FORGOTTEN_CURSOR);
   for (;;) {
@@ -111,16 +110,17 @@ async function pageOfPrefix(
   asked: ScanOptions,
   builder: ScanPageBuilder,
   isExact: boolean,
-): Promise<KeysPage | RejectedOutcome | undefined> {
+): Promise<ReplyRenderer | undefined> {
   const { count, glob, tag, type } = asked;
   const breakEven = tag === undefined ? Math.sqrt(call.node.engine.keyCount(call.db) * (count + PAGE_COST_KEYS)) : 0;
   const isInScope = isExact ? undefined : call.ringHost?.scanScope?.of(call.db);
   const listing = { prefix: (glob as Glob).literalPrefix(), type, isWanted: isInScope };
   const all = await readWholePrefix(call, listing, Math.ceil(Math.max(count, PAGE_COST_KEYS, breakEven)));
-  if (all === undefined || 'outcome' in all) return all;
+  if (all === undefined || 'outcome' in all) return all && renderRejectedRequest(all);
   const keys = all.filter((key) => isWanted(asked, key, 0, key.length));
-  if (tag === undefined) return builder.takeFrom(keys);
-  return keys.length <= count ? { cursor: 0, keys } : undefined;
+  if (tag !== undefined) return keys.length <= count ? render({ cursor: 0, keys }) : undefined;
+  const page = builder.takeFrom(keys);
+  return page && render(page);
 }
 
 async function scanRing(

@@ -1,7 +1,7 @@
 /** Iterates over the keys of a database, on a standalone node and on a ring. */
 import { asciiBytes } from '@torc/base/bytes';
 import type { Level, RejectedOutcome, RingApi } from '@torc/control/ring-api';
-import { firstCursorAtRingPosition } from '@torc/ring/scan/cursor';
+import { firstCursorAtRingPosition } from '@torc/node/store/scan-cursor';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call, ServicesForCommands } from '../call.ts';

@@ -3,8 +3,7 @@
  * script's writes, and drops them if this code throws: for a limit, for a cold block, or to become a long run.
  */
 import { ResourceLimitError } from '@torc/lua/runtime/errors';
-import { Restart } from '@torc/node/scheduling/restart';
-import { RECORDS_MISSING } from '@torc/ring/transactions/acquired-records';
+import { RECORDS_MISSING, Restart } from '@torc/node/scheduling/restart';
 import type { Call } from '../call.ts';
 import { needsRecords } from '../cross-slot/script-trial.ts';
 import { countWorkOrRestart, WORK_UNITS_PER_YIELD } from '../slicing/sliced.ts';

@@ -1,8 +1,7 @@
 /** Intersections, unions and differences of sets. They walk one source at a time, and probe the others. */
 import type { ByteSpan } from '@torc/collections/pages/span';
 import type { SetCollection } from '@torc/collections/types/set';
-import { isRestartFor } from '@torc/node/scheduling/restart';
-import { RECORDS_MISSING } from '@torc/ring/transactions/acquired-records';
+import { isRestartFor, RECORDS_MISSING } from '@torc/node/scheduling/restart';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { openCollectionsOfInputKeys, replyWithBulkString } from '../collection-access.ts';

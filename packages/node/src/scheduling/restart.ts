@@ -40,6 +40,9 @@ export class Restart extends Error {
   }
 }
 
+/** One shared instance, because most commands across slots miss a record, and a stack trace is costly. */
+export const RECORDS_MISSING: Restart = new Restart({ kind: 'records' });
+
 export function isRestartFor(error: unknown, kind: RestartNeed['kind']): boolean {
   return error instanceof Restart && error.need.kind === kind;
 }

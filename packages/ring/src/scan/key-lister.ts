@@ -8,7 +8,12 @@ import { RecordWalk } from '@torc/node/store/record-walk';
 import { keyRangeOfRingPositions } from '@torc/storage/key';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { refusalReply, type ReplyBody, type RequestBody } from '../peers/peer-request.ts';
-import { type Cursors, CURSORS_PER_RING_POSITION, END_CURSOR, firstCursorAtRingPosition } from './cursor.ts';
+import {
+  type Cursors,
+  CURSORS_PER_RING_POSITION,
+  END_CURSOR,
+  firstCursorAtRingPosition,
+} from '@torc/node/store/scan-cursor';
 import { KeyPage } from './key-page.ts';
 import { deleteExpiredKey, NOT_HERE, SourceCheck, type SourceDeps } from './source-check.ts';
 import type { TagKeys, TagReadAhead } from './tag-read-ahead.ts';

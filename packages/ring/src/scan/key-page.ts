@@ -3,7 +3,7 @@
  * cursor order, so the page is trimmed as it grows, and holds at most about twice its limit. Keys that share a page
  * boundary stay on the same page.
  */
-import { END_CURSOR, pageBoundaryOf } from './cursor.ts';
+import { END_CURSOR, pageBoundaryOf } from '@torc/node/store/scan-cursor';
 
 export class KeyPage {
   /** The cursor at which the next page starts. All keys with a lower cursor value are in this page. */

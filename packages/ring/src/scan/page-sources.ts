@@ -12,7 +12,7 @@ import { type NoReplyReason, refusalReply, type ReplyBody, type RequestBody } fr
 import type { Peers } from '../peers/peers.ts';
 import { canElectLeader, reachableReplicas } from '../peers/reachable.ts';
 import { withSloppyAdvice } from '../routing/request-failures.ts';
-import { LAST_POSITION, lastRingPositionInPartition } from './cursor.ts';
+import { LAST_POSITION, lastRingPositionInPartition } from '@torc/node/store/scan-cursor';
 import { type AskedPositions, confirmPartitionsHaveLeaders, type SourceDeps } from './source-check.ts';
 
 /** Interval at which a pending request checks that its node is still up. */

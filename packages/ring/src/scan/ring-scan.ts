@@ -21,7 +21,7 @@ import {
   firstCursorAtRingPosition,
   isLocalCursor,
   LAST_POSITION,
-} from './cursor.ts';
+} from '@torc/node/store/scan-cursor';
 import { KEY_SCAN_PAGE_BYTES, type KeyScanDeps, listKeys } from './key-lister.ts';
 import { type PageDeps, type PageSources, type PositionsToRead, RETRY_MS, type Share } from './page-sources.ts';
 import { TagReadAhead } from './tag-read-ahead.ts';

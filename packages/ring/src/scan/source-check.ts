@@ -15,7 +15,7 @@ import type { ReplicationHost } from '../replication/replication-host.ts';
 import { RoutedRequestWithCallback } from '../request.ts';
 import type { Router } from '../routing/router.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
-import { LAST_POSITION, lastRingPositionInPartition } from './cursor.ts';
+import { LAST_POSITION, lastRingPositionInPartition } from '@torc/node/store/scan-cursor';
 
 export const NOT_HERE: ReplyBody = refusalReply('not-replica', 'this node cannot serve the partition at the moment');
 

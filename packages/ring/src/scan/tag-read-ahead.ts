@@ -10,7 +10,7 @@
 import { copyBytes, readU32 } from '@torc/base/bytes';
 import { ByteWriter } from '@torc/base/byte-writer';
 import type { EngineKey } from '@torc/storage/key';
-import { CURSORS_PER_RING_POSITION, pageBoundaryOf } from './cursor.ts';
+import { CURSORS_PER_RING_POSITION, pageBoundaryOf } from '@torc/node/store/scan-cursor';
 
 const MAX_LISTS = 64;
 /** The size of all lists together. */

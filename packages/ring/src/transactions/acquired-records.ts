@@ -21,7 +21,7 @@ import type { Transaction } from '@torc/cluster/transactions/transaction';
 import { readCollectionId } from '@torc/collections/pages/head';
 import type { CollectionId } from '@torc/collections/pages/page-store';
 import type { EngineKey } from '@torc/storage/key';
-import { Restart } from '@torc/node/scheduling/restart';
+import { RECORDS_MISSING } from '@torc/node/scheduling/restart';
 import type { NodeParts } from '@torc/node/node-parts';
 import { MAX_VALUE_BYTES } from '@torc/node/limits';
 import { KeyLock } from '@torc/node/store/key-lock';
@@ -38,9 +38,6 @@ import { limitExceeded } from './limits.ts';
 import { PageFetch, type WantedPages } from './page-fetch.ts';
 
 type LocalParts = Pick<NodeParts, 'advice' | 'clock' | 'engine' | 'keyLocks' | 'ports' | 'recordStore' | 'waits'>;
-
-/** One shared instance, because most commands across slots miss a record, and a stack trace is costly. */
-export const RECORDS_MISSING: Restart = new Restart({ kind: 'records' });
 
 /** Limits speculative locks in proportion to the number of keys that the command has actually used. */
 const FREE_GUESSES = 64;

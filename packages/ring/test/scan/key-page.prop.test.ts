@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import fc from 'fast-check';
-import { END_CURSOR, isLocalCursor, pageBoundaryOf } from '../../src/scan/cursor.ts';
+import { END_CURSOR, isLocalCursor, pageBoundaryOf } from '@torc/node/store/scan-cursor';
 import { KeyPage } from '../../src/scan/key-page.ts';
 
 /** Cursors often come from a small range, so that several keys share one. */

@@ -10,7 +10,7 @@ import {
   firstCursorAtRingPosition,
   lastRingPositionInPartition,
   CURSORS_PER_RING_POSITION,
-} from '../../src/scan/cursor.ts';
+} from '../../src/store/scan-cursor.ts';
 
 const position = fc.oneof(fc.integer({ min: 0, max: 0xffffffff }), fc.constantFrom(0, 1, 0xfffffffe, 0xffffffff));
 

@@ -1,5 +1,5 @@
 /**
- * The cursor of a ring-wide scan (`docs/internals/scan.md`). A cursor is a number below 2^53. Its high 32 bits are a
+ * The cursor of a scan (`docs/internals/scan.md`). A cursor is a number below 2^53. Its high 32 bits are a
  * hash ring position. Its low 21 bits are a second hash of a key, called the key's *place*. Cursor 0 means both the
  * beginning and the end of a scan.
  *
