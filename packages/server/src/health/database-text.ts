@@ -23,7 +23,7 @@ export function crossSlotWarnings({ answers }: ClusterView): string[] {
   const commands = new Set(errors.filter(({ ageMs }) => ageMs < RECENT_ERROR_MS).map(({ command }) => command));
   if (commands.size === 0) return [];
   return [
-    `clients got CROSSSLOT errors in the last minute, from ${[...commands].sort().join(', ')}: give the keys of each command one hash tag and one database. The causes are --multi-over-slots refuse, a member older than 0.4, a database with siblings, and commands such as TORC.PUT or KEYS in a transaction`,
+    `clients got CROSSSLOT errors in the last minute, from ${[...commands].sort().join(', ')}: give the keys of each command one hash tag and one database. The causes are --multi-over-slots refuse, a database with siblings, and commands such as TORC.PUT or KEYS in a transaction`,
   ];
 }
 
