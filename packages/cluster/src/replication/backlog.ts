@@ -315,6 +315,7 @@ export class Backlog {
    */
   trim(commit: LogPosition, keepBytes: number): void {
     const { missed, pinned } = this;
+    const reachedCommit = this.reaches(commit);
     if (missed?.isComplete === true) {
       // The keys of dropped entries are being saved in `missed`, so even entries that an absent replica needs may be
       // dropped. Saving takes time, because each key must be hashed, so drop at most `keepBytes` per call.
@@ -323,6 +324,8 @@ export class Backlog {
       this.#drop(commit, MAX_PINNED * keepBytes);
       this.#drop(pinned, keepBytes);
     } else this.#drop(commit, keepBytes);
+    assert(!reachedCommit || this.reaches(commit), 'I6: a trim keeps every change that may be undone');
+    assert(this.#chunks.length > 0 || this.#sizeBytes === 0, 'the size of a backlog is that of its entries');
     this.#trimmedBytes = this.#sizeBytes;
     this.#spare.length = Math.min(this.#spare.length, Math.max(this.#chunks.length, MIN_SPARE));
   }

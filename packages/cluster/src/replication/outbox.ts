@@ -3,6 +3,7 @@
  * rest of the node. Vote requests, votes and hinted writes are batched per peer. A message that depends on a disk write
  * is held until that write is durable.
  */
+import { assert } from '@torc/base/assert';
 import type {
   Ack,
   Append,
@@ -184,6 +185,7 @@ export class Outbox {
   seal(batch: number): void {
     if (this.#immediateBallots.size + this.#ballotsAfterSync.size + this.#hints.size === 0) return;
     const max = this.#messageBytes;
+    assert((this.#held.at(-1)?.batch ?? batch) <= batch, 'messages wait for their batches in order');
     for (const [to, ballot] of this.#immediateBallots)
       for (const part of splitMessage(ballot, max)) this.#sent.push({ to, message: { type: 'ballot', ...part } });
     for (const [to, ballot] of this.#ballotsAfterSync)

@@ -85,6 +85,10 @@ export class PartitionSplit {
     }
     for (const whole of replicas) {
       const parts = childPartitionsOf(whole.partition, doublings);
+      assert(
+        parts.every((partition) => !context.replicas.has(partition)),
+        'a partition has one parent',
+      );
       whole.requests.keepNewest(Math.floor(context.options.maxRequestIds / parts.length));
       for (const partition of parts.filter(exists)) context.replicas.set(partition, this.#childOf(whole, partition));
     }

@@ -272,9 +272,13 @@ export class Replica {
     const order = compareTerms(term, this.promised);
     assert(term.placement === this.placement.number, 'I1: a term belongs to the current placement');
     assert(order <= 0, 'I1: a term is promised before a role is taken in it');
+    const isComplete = this.copy.state === 'whole' || this.copy.state === 'old';
+    assert(
+      isComplete || (next.kind === 'follower' && next.copying !== undefined),
+      'I4: only a complete copy is elected or caught up',
+    );
     if (next.kind === 'follower') return;
     assert(order === 0, 'I1: a candidate or leader has promised no higher term');
     assert(kind === (next.kind === 'leader' ? 'candidate' : 'leaderless'), 'I2: a leader was a candidate first');
-    assert(this.copy.state === 'whole' || this.copy.state === 'old', 'I4: only a complete copy is elected');
   }
 }

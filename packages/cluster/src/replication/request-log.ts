@@ -12,6 +12,7 @@
  *    (`saved-reply-memory-budget.ts`).
  * 5. A node keeps up to a million ids. They are stored in a typed array, because objects would cause long GC pauses.
  */
+import { assert } from '@torc/base/assert';
 import { ByteWriter } from '@torc/base/byte-writer';
 import type { RequestId, SavedReply, LoggedRequest } from './messages.ts';
 import { comparePositions, type LogPosition } from './position.ts';
@@ -97,6 +98,10 @@ export class RequestLog {
       larger.set(this.#rows);
       this.#rows = larger;
     }
+    assert(
+      this.#count === 0 || this.#terms.at(-1)?.term !== term || this.#field(this.#count - 1, NUMBER) <= number,
+      'I6: requests are logged in the order of their appends',
+    );
     if (this.#terms.at(-1)?.term !== term) this.#terms.push({ term, row: this.#count });
     const rows = this.#rows;
     rows[at + NODE] = node;
@@ -198,6 +203,7 @@ export class RequestLog {
 
   /** Fills this log, which must be empty, from another. */
   copyFrom(other: RequestLog): void {
+    assert(this.#count === 0 && this.#replies.end === 0, 'only an empty request log is filled from another');
     this.#rows = other.#rows.slice(0, other.#count * FIELDS);
     this.#count = other.#count;
     this.#terms = [...other.#terms];

@@ -3,6 +3,7 @@
  * One busy partition may use far more than an equal share. When the total is exceeded, the logs that use the most lose
  * their oldest requests.
  */
+import { assert } from '@torc/base/assert';
 import { BYTES_PER_LOGGED_REQUEST, type RequestLog } from './request-log.ts';
 
 /** The total is checked each time that this fraction of the limit has been added. */
@@ -31,6 +32,7 @@ export class SavedReplyMemoryBudget {
     for (const [at, log] of logs.entries()) {
       log.shrink(ids, leftBytes / (logs.length - at));
       leftBytes -= log.excessBytes(ids);
+      assert(leftBytes >= 0, 'the request logs fit into their budget');
     }
   }
 }

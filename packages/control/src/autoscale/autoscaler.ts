@@ -7,6 +7,7 @@
  * 3. The topology is the only persistent state. After a takeover, the new autoscaler pauses. Its predecessor may have
  *    left one node running outside the ring, and the new autoscaler stops that node.
  */
+import { assert } from '@torc/base/assert';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import {
   decideScaling,
@@ -230,6 +231,7 @@ export class Autoscaler {
     if (state === 'joins' && outsider.attempts === 0) {
       this.#fail(`${node.name} has not joined within ${joinTimeoutMs / 1000} s and will be stopped: see its log`);
     }
+    assert(this.#isActive, 'only the active autoscaler stops nodes');
     const problem = await problemOf(provider.stop(node));
     outsider.attempts += 1;
     if (problem === undefined || outsider.attempts >= STOP_ATTEMPTS) this.#nonMembers.delete(node.name);
@@ -263,6 +265,10 @@ export class Autoscaler {
   async #add(provider: NodeProvider): Promise<Outcome> {
     const { clock, joinTimeoutMs, ring } = this.#deps;
     const node = nextNodeToProvision(ring.members, provider);
+    assert(
+      [...this.#nonMembers.values()].every(({ state }) => state === 'unknown'),
+      'a node is started only after the previous one has joined or stopped',
+    );
     const problem = await problemOf(provider.start(node));
     // Track the node even if starting it failed, because the provider may have partly created it.
     this.#watch(node, problem === undefined ? 'joins' : 'unknown', clock.monotonicMs() + joinTimeoutMs);

@@ -7,6 +7,7 @@
  * announces which partitions should change leader. An announcement expires after three such rounds, so leadership moves
  * back when the load ends or the coordinator fails.
  */
+import { assert } from '@torc/base/assert';
 import type { Timer } from '@torc/base/ports/clock';
 import {
   NO_LEADER_OVERRIDES,
@@ -150,6 +151,9 @@ export class HeatBalancer {
       const candidates = replicas.filter((actor) => ring.dcOf(actor) === ring.dcOf(replicas[0] ?? actor));
       return { partition, heat, candidates };
     });
-    return spreadLeaders(nodes, heated, this.#steering);
+    const steering = spreadLeaders(nodes, heated, this.#steering);
+    for (const [partition, node] of steering)
+      assert(partitions.countedOf(partition).includes(node), 'a partition is steered only to a counted replica');
+    return steering;
   }
 }

@@ -2,6 +2,7 @@
  * Tracks a membership change that this member proposes. A proposal that appears to fail may still have been accepted.
  * So before a retry, `ProposedMembershipChange` looks for the change in the topology, to avoid applying it twice.
  */
+import { assert } from '@torc/base/assert';
 import type { Clock } from '@torc/base/ports/clock';
 import type { DiskUsage } from '@torc/cluster/moves/change-plan';
 import type { MemberChangeRequestOrigin } from '@torc/cluster/moves/requests';
@@ -47,6 +48,10 @@ export class ProposedMembershipChange {
    * membership change.
    */
   idempotent(start: TopologyChange): TopologyChange {
-    return (now) => (this.idIn(now) === undefined ? start(now) : undefined);
+    return (now) => {
+      const next = this.idIn(now) === undefined ? start(now) : undefined;
+      assert(next === undefined || this.idIn(next) !== undefined, 'a retry can recognize the change');
+      return next;
+    };
   }
 }

@@ -5,6 +5,7 @@
  * Every member tracks which members are down. The preferred proposer of topology changes collects reports from the
  * others and proposes the next steps. It sends no messages while there is nothing to do.
  */
+import { assert } from '@torc/base/assert';
 import type { Timer } from '@torc/base/ports/clock';
 import { mayHaveMemberChangeToComplete, nextMemberChangeCompletionStep } from '@torc/cluster/moves/change-completion';
 import {
@@ -235,19 +236,33 @@ export class ReplicaMover {
     const current = ring.topology;
     const steps = stepsAt(current);
     if (this.#isClosed || steps.length === 0) return;
-    const next = changeReplicas(current, steps);
+    const next = this.#withSteps(current, steps);
     // If the topology changes before the proposal is applied, the move steps are recomputed from the newest one.
     // Reusing the members' reports is safe: each names the version of the replica list that it describes, and an
     // outdated report produces no step.
     const change = (now: Topology): Topology | undefined => {
       if (now === current) return next;
       const edits = stepsAt(now);
-      return edits.length === 0 ? undefined : changeReplicas(now, edits);
+      return edits.length === 0 ? undefined : this.#withSteps(now, edits);
     };
     if (!(await changes.propose(change, clock.monotonicMs() + PROPOSE_MS))) return;
     this.#steppedMs = clock.monotonicMs();
     if (steps.some(({ kind }) => kind === 'filled' || kind === 'drop')) this.#pace += PACE_INCREMENT;
     for (const { kind } of steps) if (kind !== 'order') probe.reached(`moves: ${kind}`);
+  }
+
+  #withSteps(topology: Topology, steps: readonly ReplicaEdit[]): Topology {
+    const next = changeReplicas(topology, steps);
+    if (Object.values(this.#plantedBugs).includes(true)) return next;
+    const [before, after] = [new Partitions(topology), new Partitions(next)];
+    for (const { placementClass, partition } of steps) {
+      const number = before.numberAt(placementClass, partition) ?? -1;
+      const [was, is] = [before.countedOf(number), after.countedOf(number)];
+      const changed = [...was, ...is].filter((actor) => was.includes(actor) !== is.includes(actor));
+      assert(is.length > 0, 'a partition keeps a counted replica');
+      assert(changed.length <= 1, 'the majorities before and after a step overlap');
+    }
+    return next;
   }
 
   #nextPace({ down }: MemberAvailability): number {

@@ -3,6 +3,7 @@
  *
  * A report is sent until the peer has confirmed it on the current connection. A stable ring sends nothing.
  */
+import { assert } from '@torc/base/assert';
 import { mayBeFencedBy } from '@torc/cluster/quorum/possible-fence';
 import { isMajority, oneVoteEach, smallestMajorityOf, type VoteCounts } from '@torc/cluster/quorum/ring-majority';
 import { type Fitness, MasterElection, type MasterReport, NO_ACTOR } from '@torc/cluster/sentinel/master-election';
@@ -119,6 +120,7 @@ export class SentinelMaster {
     if (peers.isClosed) return;
     const { actor: previous, hasMajority: hadMajority, mayOthersElect: couldOthersElect, members } = this;
     const election = this.#election;
+    const previousEpoch = this.epoch;
     if (received !== undefined) election.receive(received.from, received.message.bootId, received.message);
     // The failure detector alone is not enough: after a start, it takes all peers to be up.
     const isKnown = (peer: number): boolean => election.reportOf(peer) !== undefined;
@@ -132,6 +134,7 @@ export class SentinelMaster {
       isMajority(votes, (actor) => unreachable.has(actor)) ||
       mayBeFencedBy(ring.topology, unreachable, ring.votesByReplicas);
     election.update({ members, votes, reachable, fitness, wallMs: clock.wallMs() });
+    assert(this.epoch >= previousEpoch, 'a member never returns to an earlier master');
     for (const peer of members) this.#sendReport(peer);
     if (this.actor !== previous || this.hasMajority !== hadMajority || this.#mayOthersElect !== couldOthersElect)
       this.#onChange?.();

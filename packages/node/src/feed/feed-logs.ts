@@ -1,6 +1,7 @@
 /**
  * Reads and writes the heads and entries of change feeds in the engine. Nothing is cached, so rollbacks need no code.
  */
+import { assert } from '@torc/base/assert';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { writeU32 } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
@@ -85,6 +86,7 @@ export class FeedLogs {
 
   /** The entry must be new. Returns the size of its record. */
   putEntry(log: LogId, number: number, entry: LogEntry): number {
+    assert(entry.changes.length > 0, 'an entry names at least one change');
     writeEntry(this.#beginRecord(), entry);
     this.#putRecord(logKeyOf(log, number, this.#key), KEY_COUNT_INCREMENT);
     return this.#record.end;

@@ -8,6 +8,7 @@
  * 4. The work shares the time slices of background expiry, but takes a step in every turn while the node appends
  *    entries faster than it deletes them.
  */
+import { assert } from '@torc/base/assert';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
 import { SLOT_GROUP_COUNT } from '@torc/base/position';
@@ -237,6 +238,12 @@ export class FeedTrimmer {
 
   #apply(log: LedLog, head: LogHead, { entries, trimmed, trimmedCheck, oldestMs }: Step): void {
     const { backgroundWriter, clock, stamps } = this.#deps;
+    assert(trimmed >= head.trimmed, 'a deleted entry never returns');
+    assert(trimmed <= Math.max(head.last, head.trimmed), 'only existing entries are trimmed');
+    assert(
+      entries.every(({ number }) => number > head.trimmed && number <= trimmed),
+      'entries are deleted in order',
+    );
     // From tombstones, an absent replica learns of the deletes page by page, instead of all in one turn.
     const needsTombstones = !backgroundWriter.scope.areAllCaughtUp(log.partition);
     this.#logs.removeEntries(log, entries, needsTombstones ? stamps.last : undefined);

@@ -6,6 +6,7 @@
  *    with their changes, or not at all.
  * 2. Logging never refuses, restarts or syncs, because the changes have already been made.
  */
+import { assert } from '@torc/base/assert';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import { SLOT_GROUP_BITS, slotGroupOf } from '@torc/base/position';
@@ -94,6 +95,7 @@ export class FeedWriter {
     if (key.bucket >= FIRST_COLLECTION_PAGE_BUCKET || !this.#logs.exist(key.bucket)) return;
     const { memtable } = this.#deps.engine;
     const ref = memtable.find(key);
+    assert(ref !== 0, 'a name is noted after its record has been written');
     const [record, at] = [memtable.bytesOf(ref), memtable.recordAt(ref)];
     if (this.#omitsHints && isHint(record, at, at + memtable.recordBytes(ref))) return;
     const event = cause === 'write' && winningSiblingIsTombstone(record, at) ? 'delete' : (cause as FeedEvent);
@@ -103,9 +105,11 @@ export class FeedWriter {
   /** A leader appends to the log of its partition's first slot group. */
   #changesOf(db: number, position: number): UnloggedChanges {
     const changes = (this.#byDatabase[db] ??= new UnloggedChanges(db));
-    if (!changes.isEmpty) return changes;
     const shift = Math.max(0, SLOT_GROUP_BITS - this.#deps.backgroundWriter.scope.partitions.bitsOfDatabase(db));
-    changes.group = (slotGroupOf(position) >>> shift) << shift;
+    const group = (slotGroupOf(position) >>> shift) << shift;
+    assert(changes.isEmpty || changes.group === group, 'the unlogged changes of a database lie in one partition');
+    if (!changes.isEmpty) return changes;
+    changes.group = group;
     this.#unlogged.push(changes);
     return changes;
   }

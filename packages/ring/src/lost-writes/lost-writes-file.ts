@@ -3,6 +3,7 @@
  * Lines, and reported until the operator accepts the loss. The file is the only state. A second file keeps the
  * *uncertain* writes, whose loss cannot be proved.
  */
+import { assert } from '@torc/base/assert';
 import { asciiBytes, concatBytes, latin1Text } from '@torc/base/bytes';
 import type { Disk } from '@torc/base/ports/disk';
 import { parentOf } from '@torc/base/ports/disk-path';
@@ -86,6 +87,7 @@ export class LostWritesFile {
     for (const source of sources) {
       const sizeBytes = before.length + text.length;
       const line = sizeBytes < maxFileBytes ? source(Math.max(maxValuesBytes - sizeBytes, 0)) : '';
+      assert(line.indexOf('\n') === line.length - 1, 'a saved key is one whole line');
       if (lastLines.get(keyPartOf(line)) !== line) text += line;
       lastLines.set(keyPartOf(line), line);
     }

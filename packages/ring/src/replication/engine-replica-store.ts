@@ -9,6 +9,7 @@
  * - call `tick` on each timer tick of the protocol;
  * - call `refused` after the engine has rolled a log batch back, and then reload each partition's state with `found`.
  */
+import { assert } from '@torc/base/assert';
 import { DiskError, Refusal } from '@torc/base/errors';
 import type { ChangedKeyHistory } from '@torc/cluster/replication/backlog';
 import {
@@ -226,6 +227,7 @@ export class EngineReplicaStore implements ReplicaStore {
     if (this.#parts.engine.isFull) return;
     if (this.#bookmarks.isDue(nowMs)) {
       if (!this.#bookmarks.hasLogGrown) this.witnesses.write(protocol.newestKeys);
+      assert(!this.isMidCommand, 'a bookmark is written between commands');
       this.#bookmarks.write(this.#partitions(), protocol.lastChanges, nowMs);
     }
     this.#saveCommitIfDue(nowMs);
@@ -255,6 +257,7 @@ export class EngineReplicaStore implements ReplicaStore {
    * its children. The change is written in the current log batch.
    */
   onSplit(): void {
+    assert(!this.isMidCommand, 'partitions are split between commands');
     this.#state.split();
     this.#forgetLog();
     this.onRangesChanged();
@@ -310,6 +313,7 @@ export class EngineReplicaStore implements ReplicaStore {
   }
 
   putAll(entries: PackedLogEntries): void {
+    assert(!this.isMidCommand, "a leader's entries are applied between commands");
     this.#state.beforeAppend();
     if (!this.#records.put(entries.changes, true))
       this.failedPartitions.push(...unpackEntries(entries).map(({ partition }) => partition));

@@ -2,6 +2,7 @@
  * Maps batches of the local commit log to the replication appends that carry their changes to followers. A read must
  * wait until its record's append is committed, but the storage engine knows only the record's batch.
  */
+import { assert } from '@torc/base/assert';
 
 interface PendingBatch {
   readonly batch: number;
@@ -27,6 +28,9 @@ export class LogBatchToReplicationAppendMap {
   /** Records that changes in commit log batch `batch` are replicated in the append with sequence number `number`. */
   wrote(batch: number, number: number): void {
     const last = this.#pending.at(-1);
+    assert(last === undefined || last.batch <= batch, 'changes are written in the order of their batches');
+    assert(last === undefined || last.number <= number, 'changes are written in the order of their appends');
+    assert(batch > this.#durableBatch, 'a durable batch gets no further changes');
     if (last?.batch === batch) last.number = number;
     else this.#pending.push({ batch, number });
     this.#agree();
@@ -48,6 +52,7 @@ export class LogBatchToReplicationAppendMap {
   }
 
   durable(batch: number): void {
+    assert(batch >= this.#durableBatch, 'batches become durable in order');
     this.#durableBatch = batch;
     this.#agree();
   }

@@ -558,6 +558,7 @@ export class ReplicationHost {
     const { agreedBatch } = this.appends;
     if (agreedBatch <= this.#committedBatch) return;
     this.#committedBatch = agreedBatch;
+    assert(agreedBatch <= this.#deps.node.engine.durableBatch, 'a committed batch is on the local disk');
     this.#deps.node.pacer.committed(agreedBatch);
     this.#deps.onCommitted(agreedBatch);
   }

@@ -313,6 +313,7 @@ export class CatchUpSender implements CatchUpDriver {
   #sendTables(stream: OutgoingStream, state: LeaderState, progress: FollowerProgressInPhase<'sending-tables'>): void {
     const { partition, term } = state;
     const { inPlace, number } = progress;
+    assert(!stream.carries(partition), 'a follower gets no entries while it gets tables');
     // Reset the progress timeout while waiting for the SSTable transfer, which has its own deadline.
     state.progressMs = this.#context.nowMs;
     if (stream.acked < number) return;
@@ -346,6 +347,7 @@ export class CatchUpSender implements CatchUpDriver {
     const { store, options } = this.#context;
     const { partition, replica, term } = state;
     const { inPlace, isOld, tail } = progress;
+    assert(stream.carries(partition), 'a follower gets all entries while it gets pieces');
     // If the leader's own replica is damaged, it cannot be read in full, so send the follower nothing. If the leader
     // then lacks a majority, it steps down and a healthy replica takes over.
     if (this.#context.isDamaged(partition)) return;
@@ -451,6 +453,7 @@ export class CatchUpSender implements CatchUpDriver {
     const { requests } = replica;
     assert(replica.copy.state === 'whole' || replica.copy.state === 'old', 'I4: a leader has a complete copy');
     assert(compareTerms(term, replica.promised) === 0, 'I1: a leader has promised no higher term');
+    assert(replica.backlog.reaches(since), 'a catch-up has every key that changed since its position');
     if (stream.sizeBytes + changes.length > this.#context.options.messageBytes) this.#leader.sendAppend();
     if (isOld && replica.copy.state !== 'old') stream.addSettled(partition);
     const missed = requests.after(since, REPLICATION_LIMITS.catchUpReplyBytes);

@@ -9,6 +9,7 @@
  * 3. If the follower wants a rebuild, the leader *releases* the replica by beginning a copy in place. The follower may
  *    then delete its records. As for any copy in place, a majority must have all entries without this follower.
  */
+import { assert } from '@torc/base/assert';
 import { isCommitted } from '../leader/commits.ts';
 import type { LeaderState } from '../leader/leader-state.ts';
 import type { Leader } from '../leader/leader.ts';
@@ -47,6 +48,10 @@ export class FollowerSuspension {
 
   /** The follower must have answered a probe, so that it no longer follows the stream's log position. */
   suspend(stream: OutgoingStream, state: LeaderState): void {
+    assert(
+      state.group?.followers.includes(stream) !== true || this.#context.flaws.countsBeforeCatchUp,
+      'I9: a suspended follower counts towards no commit',
+    );
     this.#context.probe.reached('leader: a full follower is suspended');
     this.#beginEmptyCopy(stream, state, state.touched, false);
     this.#context.mayNeedSuspension = true;

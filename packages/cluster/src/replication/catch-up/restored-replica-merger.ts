@@ -14,6 +14,7 @@
  * 5. An old replica that is half overwritten may have a collection's head without its pages. So if there are pages, it
  *    becomes `behind` first, and cannot be elected. The leader waits until the merged records are on its own disk.
  */
+import { assert } from '@torc/base/assert';
 import { type ReplicaToMergeIntoLeader, byteRangeOfRecordChanges } from '../changes.ts';
 import type { ReplicationProtocolContext } from '../protocol-context.ts';
 import type { LeaderState } from '../leader/leader-state.ts';
@@ -93,6 +94,7 @@ export class RestoredReplicaMerger {
     const { partition } = state;
     const progress = stream.progressOf(partition);
     if (progress?.phase !== 'gathering' || compareTerms(state.term, term) !== 0) return;
+    assert(!stream.carries(partition), 'a copy is not overwritten before it has been merged');
     const outcome = store.gather(progress.source, { changes, next }, (change) => {
       probe.reached('leader: an old copy had more');
       return this.#leader.append(state, byteRangeOfRecordChanges(change));

@@ -86,6 +86,7 @@ export class Follower {
     const incoming = this.#incoming.get(node);
     if (incoming === undefined) return;
     this.#incoming.delete(node);
+    assert(incoming.owesAck === this.#pendingAcks.includes(incoming), 'exactly the streams that owe an ack are listed');
     if (incoming.owesAck) this.#pendingAcks.splice(this.#pendingAcks.indexOf(incoming), 1);
     this.#ended.set(node, incoming.mark.name);
     const { nowMs, options, replicas } = this.#context;
@@ -158,6 +159,10 @@ export class Follower {
     const { state } = replica.copy;
     if (state === 'old') return this.#oldInventory(replica);
     const commit = commitPositionOf(replica.copy);
+    assert(
+      state !== 'whole' || replica.backlog.reaches(commit) || this.#context.flaws.inventoryUnpromised,
+      'I6: a backlog has every change that may be undone',
+    );
     const tail = store.keysOf(replica.tail());
     // If the list of uncommitted keys does not fit into a message, report the replica as `behind`, so that the leader
     // sends a full copy.
@@ -249,6 +254,10 @@ export class Follower {
       incoming.rejected.add(partition);
       return;
     }
+    assert(
+      role.copying.staged !== undefined || this.#context.replicas.get(partition)?.copy.state !== 'whole',
+      'I4: a copy that is being overwritten cannot be elected',
+    );
     const at = { term: role.term, number };
     const { recent, staged } = role.copying;
     recent.add(at, changes);
@@ -366,6 +375,10 @@ export class Follower {
       return;
     }
     const copying = isFollowing ? role.copying : undefined;
+    assert(
+      role.kind !== 'leader' || flaws.inventoryUnpromised || flaws.lowerTermsTaken,
+      'I3: a catch-up never changes a leader',
+    );
     for (const part of copying?.staged ?? []) store.put(partition, part, at);
     this.#putOrStage(partition, changes, at, undefined);
     if (copying === undefined) replica.backlog.replaceAfter(since, at, changes);

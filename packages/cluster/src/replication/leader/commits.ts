@@ -116,8 +116,13 @@ export class CommitTracker {
         : countsRemoved && !replica.holds(stream.to),
     );
     caughtUp.sort((a, b) => a.to - b.to);
+    assert(
+      caughtUp.every(({ to }, at) => to !== caughtUp[at - 1]?.to),
+      'I7: a follower is counted once',
+    );
     const key = `${replica.majority}:${caughtUp.map(({ to, name }) => `${to}.${name.count}`).join()}`;
     if (state.group?.key === key) return;
+    assert(caughtUp.every(({ to }) => to !== state.term.node) || countsRemoved, 'I7: a leader is not its own follower');
     this.remove(state);
     let group = this.#groups.get(key);
     if (group === undefined) {

@@ -198,6 +198,7 @@ export class Leader {
     const { store, flaws, options } = this.#context;
     const { messageBytes } = options;
     assert(group !== undefined, 'I7: a led partition is in a commit group');
+    assert(backlog === replica.backlog, 'the backlog of a leader is not replaced');
     const { lagging, pending } = this.#streams;
     const needsWhole = lagging.size > 0 && state.isSendingPieces && !flaws.patchesBeforeJoin;
     const whole = needsWhole ? store.expandPatches(changes) : changes;
@@ -457,6 +458,7 @@ export class Leader {
    * Starts a leadership transfer. It completes once the successor has every entry and all are committed, or times out.
    */
   handOver(state: LeaderState, successor: number): void {
+    assert(successor !== this.#context.node, 'a leader hands over to another node');
     this.#reviewMs = 0;
     this.#batcher.release();
     state.isHolding = true;
@@ -555,6 +557,7 @@ export class Leader {
       this.#context.onElected?.(partition);
       state.replica.electionAttempts = 0;
       this.#catchUp.onServing(state, state.streams);
+      assert(state.replica.copy.state !== 'old', 'I4: a leader serves only after the merge of old copies');
       outbox.notify({ type: 'serves', partition, term });
     }
     let done = 0;
@@ -648,6 +651,7 @@ export class Leader {
   /** Records which storage batch must be synced for this event-loop turn's append to be durable locally. */
   #trackOwnSync(number: number): void {
     const last = this.#unsynced.at(-1);
+    assert(last === undefined || last.number <= number, 'I7: appends are written in order');
     if (this.#isDirty) this.#unsynced.push({ batch: this.#context.store.batch, number });
     // The leader wrote nothing to disk in this event-loop turn. The append `number` therefore needs no sync of its own:
     // it is locally durable as soon as all earlier appends are.

@@ -395,6 +395,9 @@ export class OutgoingStream {
   }
 
   addCatchUp(catchUp: CatchUpMessage): void {
+    const progress = this.#progress.get(catchUp.partition);
+    const hasAllPieces = progress?.phase === 'sending-pieces' && progress.isLast && progress.number <= this.acked;
+    assert(progress?.phase === 'catching-up' || hasAllPieces, 'I9: a full copy ends after its last acknowledged piece');
     this.#sizeBytes += estimateMessageItemBytes(catchUp);
     this.#openControl().catchUps.push(catchUp);
   }
@@ -419,6 +422,7 @@ export class OutgoingStream {
    */
   append(head: Pick<Append, 'number' | 'committed' | 'sentMs' | 'stamp' | 'horizon'>): Append | undefined {
     if (!this.#isForced && this.#entries.isEmpty) return undefined;
+    assert(head.horizon >= this.#sentHorizon, 'the horizon that a follower is sent never falls');
     const control = this.#control;
     const append: Append = {
       type: 'append',

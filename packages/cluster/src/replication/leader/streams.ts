@@ -2,6 +2,7 @@
  * A leader's outgoing streams, indexed by their pending work. Each event-loop turn visits only the streams with work,
  * so its cost does not depend on the number of peers.
  */
+import { assert } from '@torc/base/assert';
 import type { ReplicationStreamId } from '../persisted-state.ts';
 import { OutgoingStream, type OutgoingStreamsByPendingWork } from './outgoing-stream.ts';
 
@@ -20,12 +21,14 @@ export class OutgoingStreams implements OutgoingStreamsByPendingWork {
   }
 
   open(node: number, name: ReplicationStreamId): OutgoingStream {
+    assert(!this.#byNode.has(node), 'the previous stream to a node has ended');
     const stream = new OutgoingStream(node, name, this);
     this.#byNode.set(node, stream);
     return stream;
   }
 
   end(stream: OutgoingStream): void {
+    assert(this.#byNode.get(stream.to) === stream, 'only the current stream to a node is ended');
     stream.isOver = true;
     this.#byNode.delete(stream.to);
     this.lagging.delete(stream);

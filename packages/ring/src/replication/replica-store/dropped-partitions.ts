@@ -6,6 +6,7 @@
  * postponed while more partitions are about to move away. While the ring has clients, they are also paced as background
  * work of the kind `cleanup`.
  */
+import { assert } from '@torc/base/assert';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { KeyRange } from '@torc/storage/key';
@@ -185,6 +186,7 @@ export class DroppedPartitions {
     const done = drops.length === 0 ? 0 : await this.#engine.dropRanges(drops, pacing);
     for (let left = drops[done]?.at ?? this.#begun; left > 0 && !this.#isClosed; left -= 1) {
       const { partition } = this.#dropped[0] as Dropped;
+      assert(this.#begun > 0, 'only a deletion that has begun is reported as done');
       // A partition is queued twice if it moved back to this node and was dropped again. Report it as deleted only when
       // its last queue entry is done.
       const isLast = this.#dropped.findLastIndex((dropped) => dropped.partition === partition) === 0;

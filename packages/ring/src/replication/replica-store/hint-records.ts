@@ -6,6 +6,7 @@
  * 2. A place that is not reused is erased within two `ERASE_INTERVAL_MS`. Until then, a crash brings its hint back. The
  *    leader then finds that it has the write or a newer one, or that the hint is below the horizon.
  */
+import { assert } from '@torc/base/assert';
 import { SLOT_COUNT, slotOf } from '@torc/base/position';
 import { decodeRecord, encodeRecord, FLAG_HAS_LAST_WRITE_WINS_STAMP } from '@torc/base/record/codec';
 import { recordSupersedes, winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
@@ -137,6 +138,8 @@ export class HintRecords {
     this.#memoryBytes -= OVERHEAD_BYTES + hint.changes.length;
     this.#forgotten.push(place);
     ofKey.hintCount -= 1;
+    assert(ofKey.hintCount >= 0, 'a key counts each of its hints');
+    assert(this.#byId.size > 0 || this.#memoryBytes === 0, 'the memory of all hints is released with them');
     if (ofKey.hintCount > 0) return;
     this.#byKey.delete(ofKey.key);
     this.#countInSlot(ofKey.key, -1);
@@ -190,6 +193,7 @@ export class HintRecords {
 
   #countInSlot({ position }: EngineKey, change: 1 | -1): void {
     const counts = (this.#countBySlot ??= new Uint32Array(SLOT_COUNT));
+    assert(change > 0 || counts[slotOf(position)] !== 0, 'a slot counts each of its hinted keys');
     counts[slotOf(position)] = (counts[slotOf(position)] as number) + change;
   }
 

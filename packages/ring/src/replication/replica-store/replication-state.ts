@@ -10,6 +10,7 @@
  * 3. When partitions are split, the new topology becomes durable before the marks are split. After a crash between
  *    these two steps, the marks are split at the next startup.
  */
+import { assert } from '@torc/base/assert';
 import type {
   PersistedPartitionState,
   PersistedReplicationStreamState,
@@ -422,6 +423,7 @@ export class ReplicationState {
 
   /** Removes a replication stream's stored state if the stream has ended and no partition refers to it. */
   #releaseStream(stream: Stream): void {
+    assert(stream.followers >= 0, 'a stream counts each partition that refers to it');
     if (stream.followers > 0 || this.#newest.get(stream.live.from) === stream) return;
     if (this.#streams.delete(streamText(stream.live))) this.#records.remove(stream.key, 'stream');
   }

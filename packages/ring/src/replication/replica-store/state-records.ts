@@ -239,6 +239,7 @@ class KeyNumbers {
   }
 
   free(place: number): void {
+    assert(place < this.#next || this.#found.has(place), 'only a place that is in use is freed');
     if (!this.#found.delete(place)) this.#freed.push(place);
   }
 }
