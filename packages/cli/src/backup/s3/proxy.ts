@@ -3,11 +3,10 @@
  * Node.js 20 has no support for proxies.
  */
 import http, { type ClientRequest, request as httpRequest } from 'node:http';
-import https, { Agent, request as httpsRequest, type RequestOptions } from 'node:https';
+import https, { request as httpsRequest, type RequestOptions } from 'node:https';
 import { BlockList, isIP, isIPv6 } from 'node:net';
 import { unescape } from 'node:querystring';
-import type { Duplex } from 'node:stream';
-import { errorKindOf, S3Error } from './s3-error.ts';
+import { S3Error } from './s3-error.ts';
 
 /** The values of the three variables. */
 export interface ProxySettings {
@@ -25,7 +24,7 @@ export function disableBuiltInProxy(): void {
   // These are the options of Node.js's global agents.
   const options = { keepAlive: true, timeout: 5000 };
   http.globalAgent = new http.Agent(options);
-  https.globalAgent = new Agent(options);
+  https.globalAgent = new https.Agent(options);
 }
 
 /** Returns `undefined` for a direct connection. Throws an `S3Error` if the proxy that applies is invalid. */
@@ -33,13 +32,14 @@ export function proxyFor(origin: URL, settings: ProxySettings): URL | undefined 
   const [name, text] = origin.protocol === 'https:' ? ['HTTPS_PROXY', settings.https] : ['HTTP_PROXY', settings.http];
   const patterns = settings.exceptions?.toLowerCase().match(/[^\s,]+/g) ?? [];
   if (text === undefined || patterns.some((pattern) => matches(origin, pattern))) return undefined;
-  const url = text.includes('://') ? text : `http://${text}`;
+  // A password may contain a percent sign that begins no escape.
+  const url = (text.includes('://') ? text : `http://${text}`).replaceAll(/%(?![\da-f]{2})/gi, '%25');
   if (/^https?:/i.test(url) && URL.canParse(url)) return new URL(url);
   // The value is not shown, because it may contain a password.
   throw new S3Error('refused', `invalid ${name}: use http://host:port or https://host:port, or set NO_PROXY`);
 }
 
-/** Sends a request to the proxy itself, with the user and the password of its URL. */
+/** Sends a plain request to the proxy, with the login of its URL. `http-proxy-agent` would ignore the timeout. */
 export function requestToProxy(proxy: URL, options: RequestOptions): ClientRequest {
   const host = bareHostOf(proxy);
   const send = proxy.protocol === 'https:' ? httpsRequest : httpRequest;
@@ -47,34 +47,6 @@ export function requestToProxy(proxy: URL, options: RequestOptions): ClientReque
   const request = send({ ...options, host, port: proxy.port, servername: isIP(host) === 0 ? host : '' });
   const login = Buffer.from(unescape(`${proxy.username}:${proxy.password}`)).toString('base64');
   return proxy.username === '' ? request : request.setHeader('proxy-authorization', `Basic ${login}`);
-}
-
-/** Opens TLS connections through CONNECT tunnels, and keeps them for later requests. */
-export class TunnelAgent extends Agent {
-  readonly #proxy: URL;
-
-  /** `timeoutMs` limits the wait for a tunnel, and the time for which an idle one is kept. */
-  constructor(proxy: URL, timeoutMs: number) {
-    super({ keepAlive: true, timeout: timeoutMs });
-    this.#proxy = proxy;
-  }
-
-  override createConnection(options: RequestOptions, done?: (error: Error | null, socket: Duplex) => void): undefined {
-    const { host, port, ca, timeout } = options;
-    const path = `${isIPv6(host ?? '') ? `[${host}]` : host}:${port}`;
-    const request = requestToProxy(this.#proxy, { method: 'CONNECT', path, headers: { host: path }, ca, timeout });
-    request.on('socket', (socket) => socket.unref());
-    request.on('timeout', () => request.destroy(new S3Error('stalled', `the proxy ${this.#proxy.host} is silent`)));
-    request.on('error', (error) => done?.(error, request.socket as Duplex));
-    request.on('connect', ({ statusCode = 0, statusMessage }, socket) => {
-      const overTunnel = { ...options, socket: socket.setTimeout(0) };
-      if (statusCode >= 200 && statusCode < 300) return done?.(null, super.createConnection(overTunnel) as Duplex);
-      const kind = errorKindOf(statusCode, undefined) === 'transient' ? 'no-reply' : 'refused';
-      const problem = `the proxy ${this.#proxy.host} answered ${statusCode} ${statusMessage} for ${path}`;
-      done?.(new S3Error(kind, `${problem}; check HTTPS_PROXY and NO_PROXY`), socket.destroy());
-    });
-    request.end();
-  }
 }
 
 /** Returns the host name, without the brackets of an IPv6 address. */

@@ -8,8 +8,9 @@ import { request as httpsRequest, type RequestOptions } from 'node:https';
 import type { LookupFunction } from 'node:net';
 import { Readable } from 'node:stream';
 import { errorCodeOf } from '@torc/server/process/error-code';
-import { disableBuiltInProxy, proxyFor, type ProxySettings, requestToProxy, TunnelAgent } from './proxy.ts';
-import { S3Error } from './s3-error.ts';
+import { HttpsProxyAgent } from 'https-proxy-agent';
+import { disableBuiltInProxy, proxyFor, type ProxySettings, requestToProxy } from './proxy.ts';
+import { errorKindOf, S3Error } from './s3-error.ts';
 
 export const IDLE_TIMEOUT_MS = 30_000;
 const CONNECT_TIMEOUT_MS = 10_000;
@@ -51,14 +52,20 @@ export type Transport = (request: HttpRequest, limits: OptionalLimits) => Promis
 /** `ca` replaces the trusted certificate authorities. A request does not keep the process alive. */
 export function createTransport(ca: string | undefined, proxies: ProxySettings): Transport {
   disableBuiltInProxy();
-  let tunnels: TunnelAgent | undefined;
+  let tunnels: HttpsProxyAgent<string> | undefined;
   const open = (origin: URL, proxy: URL | undefined, options: RequestOptions): ClientRequest => {
-    if (origin.protocol === 'https:') {
-      const agent = proxy && (tunnels ??= new TunnelAgent(proxy, CONNECT_TIMEOUT_MS));
-      return httpsRequest(origin, { ...options, agent });
-    }
-    if (proxy === undefined) return httpRequest(origin, options);
-    return requestToProxy(proxy, { ...options, path: `${origin.origin}${options.path}` });
+    if (proxy === undefined) return (origin.protocol === 'https:' ? httpsRequest : httpRequest)(origin, options);
+    if (origin.protocol !== 'https:')
+      return requestToProxy(proxy, { ...options, path: `${origin.origin}${options.path}` });
+    tunnels ??= new HttpsProxyAgent(proxy, { keepAlive: true, timeout: CONNECT_TIMEOUT_MS, ca });
+    const outgoing = httpsRequest(origin, { ...options, agent: tunnels });
+    // The agent would pass the proxy's refusal on as the store's reply.
+    return outgoing.on('proxyConnect', ({ statusCode }: { readonly statusCode: number }) => {
+      if (statusCode === 200) return;
+      const kind = errorKindOf(statusCode, undefined) === 'transient' ? 'no-reply' : 'refused';
+      const problem = `the proxy ${proxy.host} answered ${statusCode} for ${origin.host}`;
+      outgoing.destroy(new S3Error(kind, `${problem}; check HTTPS_PROXY and NO_PROXY`));
+    });
   };
   return async (request, { signal, idleTimeoutMs = IDLE_TIMEOUT_MS }) => {
     const { protocol, hostname, port, method, path, headers, body } = request;

@@ -122,5 +122,6 @@ test("in a tunnel, the store's certificate is verified, and a stalled request is
 test('a proxy that refuses or is invalid is named without its password', async () => {
   const failure = (url: string): Promise<string> => roundTrip(secureUrl, { HTTPS_PROXY: url }).then(String, String);
   assert.match(await failure(`ann:secret@${proxy}`), /^(?!.*secret).*the proxy 127.0.0.1:\d+ answered 407/);
+  assert.match(await failure(`ann:100%secret@${proxy}`), /^(?!.*secret).*answered 407/);
   assert.match(await failure(`socks5://ann:secret@${proxy}`), /^(?!.*secret).*invalid HTTPS_PROXY/);
 });
