@@ -36,6 +36,7 @@ export class PrefixProxy implements Disposable {
     if (!url.startsWith(PREFIX)) return void outgoing.writeHead(404).end();
     if (this.#target === undefined) return void outgoing.writeHead(502).end('<h1>Bad Gateway</h1>');
     const upstream = request(this.#target + url.slice(PREFIX.length), { method, headers }, (response) => {
+      if (outgoing.destroyed) return void response.destroy();
       pipeline(response, outgoing.writeHead(response.statusCode ?? 502, response.headers), () => undefined);
     });
     incoming.pipe(upstream).on('error', () => outgoing.destroy());
