@@ -55,12 +55,14 @@ export class PlanRunner {
   #exclusive: OrderedCommand | undefined = undefined;
   /** The commands whose predecessors have just left. A list instead of recursion, because a queue can be long. */
   readonly #leaving: OrderedCommand[] = [];
+  /** The last number that stood for the keys of a command without any. It is beyond the hashes of keys. */
+  #placeholderKey = 2 ** 32;
 
   /** Returns the command that the planned one must come after, or a stand-in if there are several. */
   predecessorOf(plan: CommandPlan): OrderedCommand | undefined {
     const last = this.#last;
     if (last.size === 0 && this.#exclusive === undefined) return undefined;
-    const keys = conflictKeysOf(plan);
+    const keys = this.#conflictKeysOf(plan);
     if (typeof keys === 'number') return last.get(keys) ?? this.#exclusive;
     if (keys === undefined && last.size === 0) return this.#exclusive;
     return this.#standInFor(keys);
@@ -68,7 +70,7 @@ export class PlanRunner {
 
   /** `previous` is the plan's predecessor. The caller must pass `place` to `end` in any case. */
   add(place: OrderedCommand, plan: CommandPlan, previous: OrderedCommand | undefined): void {
-    const keys = conflictKeysOf(plan);
+    const keys = this.#conflictKeysOf(plan);
     place.keys = keys;
     place.previous = previous;
     if (typeof keys === 'number') this.#last.set(keys, place);
@@ -105,6 +107,13 @@ export class PlanRunner {
       else if (keys !== undefined) for (const key of keys) this.#release(key, next);
       if (listeners !== undefined) for (const listener of listeners) listener();
     }
+  }
+
+  #conflictKeysOf(plan: CommandPlan): KeyHashes | undefined {
+    const { isEmbedded } = plan.call.origin;
+    if (plan.isBarrier || (plan.isUnsharded && !isEmbedded)) return undefined;
+    const { keys } = plan;
+    return isEmbedded || typeof keys === 'number' || keys.size > 0 ? keys : (this.#placeholderKey += 1);
   }
 
   #release(key: number, place: OrderedCommand): void {
@@ -144,7 +153,7 @@ export function mayStartAfter(plan: CommandPlan, previous: OrderedCommand | unde
   return leaders.mayFollow(request) && leaders.pauseOf(plan.call.db) === undefined;
 }
 
-/** Starts a command that involves other nodes. The promise, if any, rejects only on an unexpected exception. */
+/** Starts a command that involves other nodes. The promise, if any, rejects on an exception that is no reply. */
 export function startPlan(
   plan: CommandPlan,
   ringHost: RingAccess,
@@ -167,15 +176,13 @@ export function startPlan(
     if (!(error instanceof CodecError) && errorReplyOfException(error) === undefined) throw error;
     sink.settle(renderException(error), 0, copyCallArgsWithSession(call));
   }
-  // An idle connection must not keep the keys of a large command in memory.
-  plan.parts = undefined;
-  plan.knownKeys = undefined;
+  plan.releaseKeys();
   return undefined;
 }
 
 function runOnRing({ call, command }: CommandPlan, ringHost: RingAccess, sink: ReplySink): Promise<void> | undefined {
   const { clock } = call.server;
-  const { deadlineMs } = call.origin;
+  const { deadlineMs, isEmbedded } = call.origin;
   const caller = copyCallArgsWithSession(call);
   const beganMs = clock.monotonicMs();
   const ring = deadlineMs === undefined ? ringHost.ring : ringHost.ring.withDeadline(deadlineMs - beganMs);
@@ -185,11 +192,8 @@ function runOnRing({ call, command }: CommandPlan, ringHost: RingAccess, sink: R
     const endedMs = command.timesAsyncWork ? clock.monotonicMs() : startedMs;
     sink.settle(render, (endedMs - beganMs) * 1000, caller);
   };
-  return rendered?.then(settle, (error: unknown) => settle(renderException(error)));
-}
-
-function conflictKeysOf(plan: CommandPlan): KeyHashes | undefined {
-  return plan.isBarrier || (plan.isUnsharded && !plan.call.origin.isEmbedded) ? undefined : plan.keys;
+  // The library's caller gets the exception itself, with its cause.
+  return rendered?.then(settle, isEmbedded ? undefined : (error: unknown) => settle(renderException(error)));
 }
 
 function listen(place: OrderedCommand, listener: () => void): void {

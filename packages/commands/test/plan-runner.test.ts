@@ -44,6 +44,21 @@ test('a command starts, follows the request of its predecessor, or waits', () =>
   }
 });
 
+test('on a connection, a command in an unsharded database conflicts with those in a sharded one', () => {
+  for (const sharded of ['GET a', 'SCRIPT FLUSH']) {
+    const plans = [planOf('SET k v', { db: 1 }), planOf(sharded, {})];
+    for (const [first, second] of [plans, plans.toReversed()] as [CommandPlan, CommandPlan][]) {
+      const runner = new PlanRunner();
+      const earlier = add(runner, first);
+      assert.equal(runner.predecessorOf(second), earlier, sharded);
+      assert.ok(!mayStartAfter(second, earlier), sharded);
+    }
+  }
+  const runner = new PlanRunner();
+  add(runner, planOf('SCRIPT FLUSH', {}));
+  assert.equal(runner.predecessorOf(planOf('SCRIPT FLUSH', {})), undefined);
+});
+
 test('deferred calls start after all earlier conflicting ones, whichever end or give up first', async () => {
   const line = fc.constantFrom('GET a', 'GET b', 'GET c', 'MGET a b', 'MGET b c', 'FLUSHDB');
   const property = fc.asyncProperty(fc.array(fc.oneof(line, fc.nat()), { size: 'medium' }), async (steps) => {

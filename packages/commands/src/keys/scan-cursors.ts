@@ -10,7 +10,8 @@
  * position. Keys may then be repeated, but are never skipped.
  *
  * 1. A token is not issued again while its cursor has not come back, however many other scans run meanwhile.
- * 2. A token is never a cursor that a scan of the ring returns (`@torc/ring/scan/cursor`), which has another order.
+ * 2. A token is never a cursor that a scan of the ring returns (`@torc/node/store/scan-cursor`), which has another
+ *    order.
  */
 import type { ScanResumePoint } from '@torc/node/store/record-walk';
 import { CURSORS_PER_RING_POSITION, localToken } from '@torc/node/store/scan-cursor';

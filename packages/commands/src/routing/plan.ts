@@ -56,6 +56,12 @@ export class CommandPlan {
   get keys(): KeyHashes {
     return (this.knownKeys ??= keyHashes(this.command, this.call.args, this.call.db));
   }
+
+  /** Call when the command has started or must wait. No memory budget covers the keys of a large command here. */
+  releaseKeys(): void {
+    this.parts = undefined;
+    this.knownKeys = undefined;
+  }
 }
 
 /** Fills and returns `plan`. `mayBlock` says whether the call would wait for data. */

@@ -160,6 +160,7 @@ export class Dispatcher {
     const plan = planCommand(this.#plan, command);
     const previous = ring.any ? ring.admit(plan) : undefined;
     if (ring.isWaiting) {
+      plan.releaseKeys();
       this.#decoder.rewind();
       return false;
     }
@@ -290,6 +291,7 @@ export class Dispatcher {
 
   /** Makes a command wait that has not started. */
   #postpone(wait: CommandWait): void {
+    this.#plan.releaseKeys();
     this.#waitFor((this.#waiting ?? this.#call.node.scheduler.newCommand<CommandStep>()).wait(wait), false);
   }
 
