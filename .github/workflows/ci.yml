@@ -37,7 +37,7 @@ jobs:
           init-shell: none
       - uses: actions/setup-go@v5
         with:
-          go-version-file: tests/process/clients/go-cluster/go.mod
+          go-version-file: tests/process/clients/go/go.mod
           cache: false
       - name: Run the tests
         env:

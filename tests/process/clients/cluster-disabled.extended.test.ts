@@ -67,7 +67,7 @@ describe('--cluster-enabled no', { skip: skipUnlessTorc }, () => {
 
   test('rueidis runs MGET on keys of different slots', { skip: go.missing }, async () => {
     for (const port of ports()) {
-      assert.equal(await outputOf('./dbsize', ['rueidis', String(port)], { cwd: go.folder }), '[1 2]');
+      assert.equal(await outputOf('./programs', ['rueidis', String(port)], { cwd: go.folder }), '[1 2]');
     }
   });
 

@@ -24,7 +24,7 @@ const PROGRAMS = {
     argv: [process.execPath, 'cluster-probe.mjs', 'node-redis'],
   }),
   'redis-py': () => ({ ...installPrograms('python'), argv: ['venv/bin/python', 'cluster-probe.py'] }),
-  'go-redis': () => ({ ...installPrograms('go-cluster'), argv: ['./probe'] }),
+  'go-redis': () => ({ ...installPrograms('go'), argv: ['./programs', 'cluster-probe'] }),
 } as const satisfies Record<string, () => InstalledPrograms & { readonly argv: readonly string[] }>;
 
 export type Library = keyof typeof PROGRAMS;

@@ -20,7 +20,6 @@ function versionOf({ library, environment }: TestedProgram): string {
     node: ['node/package-lock.json', locked],
     python: ['python/requirements.txt', `\n${library}==`],
     go: ['go/go.mod', `${library} v`],
-    'valkey-go': ['valkey-go/go.mod', `${library} v`],
     java: ['java/pom.xml', `${library}</artifactId><version>`],
   } as const;
   const [path, prefix] = manifests[environment];

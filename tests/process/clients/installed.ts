@@ -17,13 +17,7 @@ const LANGUAGES = {
     needs: 'Python 3.10 or newer (Debian: python3-venv) and PyPI',
     steps: ['python3 -m venv venv', 'venv/bin/python -m pip install --quiet -r requirements.txt'],
   },
-  go: { needs: 'Go (Debian: golang-go) and its module proxy', steps: ['go build -buildvcs=false -o dbsize .'] },
-  // The current go-redis and valkey-go need a newer Go than Debian has, so only the nightly tests use them.
-  'go-cluster': { needs: 'Go 1.26 or newer and its module proxy', steps: ['go build -buildvcs=false -o probe .'] },
-  'valkey-go': {
-    needs: 'Go 1.26 or newer and its module proxy',
-    steps: ['go build -buildvcs=false -o cached-reads .'],
-  },
+  go: { needs: 'Go 1.27 and its module proxy', steps: ['go build -buildvcs=false -o programs .'] },
   java: {
     needs: JAVA_TOOLS,
     steps: [

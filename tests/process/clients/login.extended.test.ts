@@ -81,7 +81,7 @@ for (const [mode, isTls] of [
     for (const [name, { folder, missing }, file, program] of [
       ['ioredis and node-redis', node, process.execPath, 'login.mjs'],
       ['redis-py', python, 'venv/bin/python', 'login.py'],
-      ['go-redis', go, './dbsize', 'login'],
+      ['go-redis', go, './programs', 'login'],
     ] as const) {
       test(`a restricted user can log in with ${name}`, { skip: missing }, async () => {
         const args = [program, mode, urlOf('app:secret'), ...(isTls ? [authority.folder] : [])];

@@ -33,7 +33,7 @@ describe('programs with client libraries on a ring of three', { skip: skipUnless
 
       test('go-redis: DBSize of a plain client counts the whole ring', { skip: go.missing }, async () => {
         await empty(ring);
-        assert.equal(await outputOf(go, ring, './dbsize', 'single'), '200');
+        assert.equal(await outputOf(go, ring, './programs', 'single'), '200');
       });
 
       if (layout !== 'default') return;
@@ -56,7 +56,7 @@ describe('programs with client libraries on a ring of three', { skip: skipUnless
     await using scoped = await TorcRing.start({ layout: 'sharded', flags: ['--key-scope', 'node'] });
     await empty(scoped);
     // The sum is not a snapshot: a partition that changes its leader meanwhile is counted twice or not at all.
-    const sum = async (): Promise<number> => Number(await outputOf(go, scoped, './dbsize', 'cluster'));
+    const sum = async (): Promise<number> => Number(await outputOf(go, scoped, './programs', 'cluster'));
     await pollNumberUntil('the sum over all masters is 200', LIMIT_MS / 4, sum, (keys) => keys === 200);
   });
 });

@@ -8,7 +8,7 @@ export interface TestedProgram {
   /** The package, as the manifest of its environment spells it. */
   readonly library: string;
   /** The folder whose manifest pins the version; `root` is the repository, and `system` the machine's own package. */
-  readonly environment: 'node' | 'python' | 'go' | 'valkey-go' | 'java' | 'root' | 'system';
+  readonly environment: 'node' | 'python' | 'go' | 'java' | 'root' | 'system';
   /** The features that the test uses. */
   readonly covers: string;
   /** A program in the environment's folder, which is given the ports of a ring and prints `done`. */
@@ -97,7 +97,7 @@ export const TESTED_PROGRAMS: readonly TestedProgram[] = [
     ...CACHING,
     name: 'valkey-go',
     library: 'github.com/valkey-io/valkey-go',
-    environment: 'valkey-go',
+    environment: 'go',
     test: 'clients/valkey-go.nightly.test.ts',
   },
   {

@@ -4,9 +4,9 @@ import { skipUnlessTorc } from '@torc/testkit/processes/launch';
 import { checkLeaderKill, checkStandaloneNode } from './cached-reads.ts';
 import { installPrograms } from './installed.ts';
 
-const { folder, missing } = installPrograms('valkey-go');
+const { folder, missing } = installPrograms('go');
 const options = { skip: skipUnlessTorc || missing, timeout: 300_000 };
-const PROGRAMS = [{ name: 'valkey-go', cwd: folder, command: ['./cached-reads'] }];
+const PROGRAMS = [{ name: 'valkey-go', cwd: folder, command: ['./programs', 'valkey-cache'] }];
 
 test('valkey-go caches and invalidates on a standalone node', options, () => checkStandaloneNode(PROGRAMS));
 

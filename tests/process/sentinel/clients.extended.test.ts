@@ -40,8 +40,8 @@ function programsFor(masterPort: string, otherPorts: readonly string[]): Program
     ['ioredis', node, process.execPath, 'sentinel-probe.mjs', 'ioredis', ...ports],
     ['node-redis', node, process.execPath, 'sentinel-probe.mjs', 'node-redis', ...ports],
     // go-redis ignores the order: it uses the first Sentinel that answers, and learns the others from it.
-    ['go-redis', go, './dbsize', 'sentinel', ...otherPorts],
-    ['go-redis that loses its Sentinel', go, './dbsize', 'sentinel', masterPort],
+    ['go-redis', go, './programs', 'sentinel', ...otherPorts],
+    ['go-redis that loses its Sentinel', go, './programs', 'sentinel', masterPort],
     ['Lettuce', java, 'java', ...JAVA_ARGUMENTS, 'SentinelProbe', 'plain', ...ports],
     ['Lettuce with replicas', java, 'java', ...JAVA_ARGUMENTS, 'SentinelProbe', 'replicas', ...ports],
   ];

@@ -9,7 +9,7 @@ const options = { skip: skipUnlessTorc || go.missing || node.missing || python.m
 
 /** rueidis finds out by itself that the server is a cluster, and then connects to every node. */
 const PROGRAMS: readonly CachingProgram[] = [
-  { name: 'rueidis', cwd: go.folder, command: ['./dbsize', 'rueidis-cache'] },
+  { name: 'rueidis', cwd: go.folder, command: ['./programs', 'rueidis-cache'] },
   { name: 'redis-py', cwd: python.folder, command: ['venv/bin/python', 'cached-reads.py', 'single'], db: 1 },
   { name: 'node-redis', cwd: node.folder, command: [process.execPath, 'cached-reads.mjs', 'single'], db: 1 },
 ];

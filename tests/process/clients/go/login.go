@@ -29,7 +29,7 @@ func login(args []string) {
 	if args[0] == "cluster" {
 		client = redis.NewClusterClient(options.Cluster())
 	}
-	for n := 0; n < 20; n++ {
+	for n := range 20 {
 		key := fmt.Sprint("app:go:", n)
 		must(client.Set(ctx, key, n, 0).Result())
 		if found := must(client.Get(ctx, key).Int()); found != n {

@@ -1,12 +1,14 @@
 // Writes 200 keys with go-redis and prints DBSize. Arguments: "single" or "cluster", and the port of a node.
-// With "login", "sentinel", "rueidis" or "rueidis-cache" as the first argument, it runs one of the other files instead.
+// Any other first argument selects a program in one of the other files.
 package main
 
 import (
+	"bufio"
 	"context"
 	"fmt"
 	"log"
 	"os"
+	"strings"
 	"time"
 
 	"github.com/redis/go-redis/v9"
@@ -17,6 +19,21 @@ func must[T any](value T, err error) T {
 		log.Fatal(err)
 	}
 	return value
+}
+
+// answerReads answers each line of keys with a line of their values.
+func answerReads(read func(key string) (string, error)) {
+	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
+		var values []string
+		for key := range strings.FieldsSeq(lines.Text()) {
+			value, err := read(key)
+			if err != nil {
+				value = "error"
+			}
+			values = append(values, value)
+		}
+		fmt.Println(strings.Join(values, " "))
+	}
 }
 
 func connect(kind, address string) redis.UniversalClient {
@@ -33,10 +50,14 @@ func main() {
 		login(os.Args[2:])
 	case "sentinel":
 		sentinelProbe(os.Args[2:])
+	case "cluster-probe":
+		clusterProbe()
 	case "rueidis":
 		rueidisMget(os.Args[2])
 	case "rueidis-cache":
 		rueidisCachedReads(os.Args[2])
+	case "valkey-cache":
+		valkeyCachedReads(os.Args[2])
 	default:
 		dbSize(connect(os.Args[1], "127.0.0.1:"+os.Args[2]))
 	}
@@ -48,7 +69,7 @@ func dbSize(client redis.UniversalClient) {
 		log.Fatalf("COMMAND describes GET as %+v", get)
 	}
 	pipe := client.Pipeline()
-	for n := 0; n < 200; n++ {
+	for n := range 200 {
 		pipe.Set(ctx, fmt.Sprint("go:", n), n, 0)
 	}
 	must(pipe.Exec(ctx))

@@ -1,11 +1,8 @@
 package main
 
 import (
-	"bufio"
 	"context"
 	"fmt"
-	"os"
-	"strings"
 	"time"
 
 	"github.com/redis/rueidis"
@@ -23,18 +20,9 @@ func rueidisMget(port string) {
 	fmt.Println(must(client.Do(ctx, client.B().Mget().Key("a", "b").Build()).AsStrSlice()))
 }
 
-// rueidisCachedReads answers each line of keys with a line of their values, which it reads through its cache.
 func rueidisCachedReads(port string) {
 	client := connectRueidis(port)
-	for lines := bufio.NewScanner(os.Stdin); lines.Scan(); {
-		var values []string
-		for _, key := range strings.Fields(lines.Text()) {
-			value, err := client.DoCache(context.Background(), client.B().Get().Key(key).Cache(), time.Hour).ToString()
-			if err != nil {
-				value = "error"
-			}
-			values = append(values, value)
-		}
-		fmt.Println(strings.Join(values, " "))
-	}
+	answerReads(func(key string) (string, error) {
+		return client.DoCache(context.Background(), client.B().Get().Key(key).Cache(), time.Hour).ToString()
+	})
 }

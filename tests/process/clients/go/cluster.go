@@ -1,4 +1,3 @@
-// The probe for go-redis. cluster-probe.ts describes the protocol.
 package main
 
 import (
@@ -39,7 +38,8 @@ func (c clients) round(value string, keys []string) error {
 	return nil
 }
 
-func main() {
+// clusterProbe is the probe for go-redis. cluster-probe.ts describes the protocol.
+func clusterProbe() {
 	opened := map[string]clients{}
 	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
 		words := strings.Fields(input.Text())
