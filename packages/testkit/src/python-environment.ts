@@ -1,33 +1,33 @@
-/**
- * Provides Python with one package from PyPI. It is installed once into a virtual environment, so the system's packages
- * are not touched.
- */
+/** Installs packages from PyPI on first use, into a virtual environment, so the system's packages are not touched. */
 import { spawnSync } from 'node:child_process';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { DEPENDENCY_CACHE, installDependencyOnce } from './install-once.ts';
+import { dependencyFolder, installDependencyOnce } from './install-once.ts';
 
-const LIMIT_MS = 240_000;
+const LIMIT_MS = 600_000;
+const VERSION = readFileSync(new URL('../../../.python-version', import.meta.url), 'utf8').trim();
 
-/** The interpreter's path, or the reason why it is unavailable, for a test's `skip` option. */
-export type PythonEnvironment = { readonly python: string } | { readonly missing: string };
+/** The command of the interpreter that `.python-version` names. */
+export const PYTHON: string = `python${VERSION}`;
 
-/** `name` is the name of the project, and `distribution` its name on PyPI. */
-export function pythonEnvironment(name: string, version: string, distribution: string = name): PythonEnvironment {
-  const folder = join(DEPENDENCY_CACHE, `${name}-${version}`);
-  const python = join(folder, 'bin', 'python');
-  const missing = installDependencyOnce(folder, version, () => {
-    const venv = run('python3', ['-m', 'venv', folder]);
-    if (venv !== undefined) return `python3 cannot create a virtual environment (Debian: python3-venv): ${venv}`;
-    const wanted = `${distribution}==${version}`;
-    const pip = run(python, ['-m', 'pip', 'install', '--quiet', '--disable-pip-version-check', wanted]);
-    return pip !== undefined && `${name} ${version} cannot be installed from PyPI: ${pip}`;
-  });
-  return missing === false ? { python } : { missing };
+export interface PythonEnvironment {
+  /** The packages' programs are in its `bin` folder. */
+  readonly folder: string;
+  /** The reason why the packages cannot be installed, or false. Suitable for a test's `skip` option. */
+  readonly missing: string | false;
 }
 
-/** Runs a program. On failure, returns the last line of its error output. */
-function run(file: string, args: readonly string[]): string | undefined {
+/** Each requirement has the form `package==version`. */
+export function pythonEnvironment(name: string, requirements: readonly string[]): PythonEnvironment {
+  const version = [PYTHON, ...requirements].join();
+  const folder = dependencyFolder(name, version);
+  const install = (): string | false =>
+    failureOf(PYTHON, '-m', 'venv', folder) ||
+    failureOf(join(folder, 'bin', 'pip'), 'install', '--quiet', '--no-compile', ...requirements);
+  return { folder, missing: installDependencyOnce(folder, version, install) };
+}
+
+function failureOf(file: string, ...args: readonly string[]): string | false {
   const { status, error, stderr } = spawnSync(file, args, { encoding: 'utf8', timeout: LIMIT_MS });
-  if (status === 0) return undefined;
-  return error?.message ?? stderr.trim().split('\n').at(-1) ?? `exit code ${status}`;
+  return status !== 0 && `needs ${PYTHON} and PyPI: ${error?.message ?? stderr.slice(-500)}`;
 }

@@ -5,6 +5,7 @@ import { cpSync, readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import { dependencyFolder, installDependencyOnce } from '@torc/testkit/install-once';
+import { PYTHON } from '@torc/testkit/python-environment';
 
 const LIMIT_MS = 600_000;
 const JAVA_TOOLS = 'Java 17 or newer, Maven (Debian: default-jdk-headless, maven) and Maven Central';
@@ -14,8 +15,8 @@ const FETCH_JARS =
 const LANGUAGES = {
   node: { needs: 'npm and its registry', steps: ['npm ci --prefix . --ignore-scripts --no-audit --no-fund'] },
   python: {
-    needs: 'Python 3.10 or newer (Debian: python3-venv) and PyPI',
-    steps: ['python3 -m venv venv', 'venv/bin/python -m pip install --quiet -r requirements.txt'],
+    needs: `${PYTHON} and PyPI`,
+    steps: [`${PYTHON} -m venv venv`, 'venv/bin/python -m pip install --quiet -r requirements.txt'],
   },
   go: { needs: 'Go 1.27 and its module proxy', steps: ['go build -buildvcs=false -o programs .'] },
   java: {
@@ -39,7 +40,7 @@ export interface InstalledPrograms {
 
 export function installPrograms(language: keyof typeof LANGUAGES): InstalledPrograms {
   const source = fileURLToPath(new URL(language, import.meta.url));
-  const hash = createHash('sha256');
+  const hash = createHash('sha256').update(LANGUAGES[language].steps.join());
   for (const name of readdirSync(source).sort()) hash.update(name).update(readFileSync(join(source, name)));
   const version = hash.digest('hex');
   const folder = dependencyFolder(`clients-${language}`, version);

@@ -2,17 +2,15 @@
 import assert from 'node:assert/strict';
 import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from 'node:child_process';
 import { once } from 'node:events';
+import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { fileURLToPath } from 'node:url';
 import { skipUnlessTorc } from '@torc/testkit/processes/launch';
-import { redisPyEnvironment } from '@torc/testkit/clients/redis-py';
 import { waitUntilReplicasCaughtUp, TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
+import { installPrograms } from './installed.ts';
 
 const LIMIT_MS = 60_000;
-const script = fileURLToPath(new URL('python/redis-py.py', import.meta.url));
-const client = skipUnlessTorc === false ? redisPyEnvironment() : { missing: skipUnlessTorc };
-const noPython = 'missing' in client && client.missing;
+const { folder, missing: noPython } = installPrograms('python');
 const noBenchmark =
   spawnSync('redis-benchmark', ['--version']).status !== 0 && 'redis-benchmark is not installed (Debian: redis-tools)';
 
@@ -30,7 +28,7 @@ class Running {
   }
 
   static python(what: string, port: number): Running {
-    return new Running('python' in client ? client.python : '', script, what, String(port));
+    return new Running(join(folder, 'venv/bin/python'), join(folder, 'redis-py.py'), what, String(port));
   }
 
   async done(): Promise<void> {

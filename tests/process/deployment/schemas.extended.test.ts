@@ -6,24 +6,12 @@ import { join, resolve } from 'node:path';
 import { test } from 'node:test';
 import { CHART, helmMissing, helmOffline } from '../../../tools/kubernetes/chart.ts';
 import { root } from '../../../tools/root.ts';
-import { dependencyFolder, installDependencyOnce } from '@torc/testkit/install-once';
+import { pythonEnvironment } from '@torc/testkit/python-environment';
 import { ALL_FEATURES } from './chart-values.ts';
 
 const LIMIT_MS = 600_000;
-const requirements = join(import.meta.dirname, 'requirements.txt');
-const version = readFileSync(requirements, 'utf8');
-const folder = dependencyFolder('schemas', version);
-const skip = installDependencyOnce(folder, version, install);
-
-/** Installs the validators. Returns `false` on success, or the reason to skip the tests. */
-function install(): string | false {
-  const script = 'python3 -m venv "$0" && "$0/bin/python" -m pip install --quiet --no-compile -r "$1"';
-  const { status, stderr } = spawnSync('sh', ['-c', script, folder, requirements], {
-    encoding: 'utf8',
-    timeout: LIMIT_MS,
-  });
-  return status !== 0 && `needs Python (Debian: python3-venv) and PyPI: ${stderr.slice(-500)}`;
-}
+const requirements = readFileSync(join(import.meta.dirname, 'requirements.txt'), 'utf8');
+const { folder, missing: skip } = pythonEnvironment('schemas', requirements.trim().split('\n'));
 
 /**
  * Asserts that the file is valid, and that misspelling the key `name` makes it invalid. Returns the first run's output.

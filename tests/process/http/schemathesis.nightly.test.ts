@@ -1,14 +1,13 @@
 /** Schemathesis generates valid and invalid requests from the OpenAPI document, and checks the responses against it. */
 import assert from 'node:assert/strict';
 import { writeFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { test } from 'node:test';
 import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { pythonEnvironment } from '@torc/testkit/python-environment';
 import { httpPortOf } from '@torc/testkit/clients/http-client';
 
-const environment = pythonEnvironment('schemathesis', '4.32.5');
-const skip = 'missing' in environment && environment.missing;
+const { folder, missing: skip } = pythonEnvironment('schemathesis', ['schemathesis==4.32.5']);
 
 /**
  * The statuses with which a request may be rejected. A request that fits the schema can fail a condition (412), or need
@@ -42,14 +41,13 @@ checks.positive_data_acceptance.expected-statuses = ["2xx", 400, 403, 409, 422]
 `;
 
 test('schemathesis finds no fault in the HTTP interface', { skip, timeout: 600_000 }, async (context) => {
-  assert.ok('python' in environment);
   const place = new TorcShellSandbox();
   context.after(() => place.remove());
   // The user can run no administrative command, so that a generated request cannot stop the node or lock it.
   writeFileSync(join(place.folder, 'users.acl'), 'user default off\nuser app on >secret ~* +@all -@dangerous\n');
   writeFileSync(join(place.folder, 'schemathesis.toml'), CONFIG);
   const node = await place.start(/^torc ready/m, 'start', '--port', '0', '--http-port', '0', '--aclfile', 'users.acl');
-  const program = join(dirname(environment.python), 'schemathesis');
+  const program = join(folder, 'bin', 'schemathesis');
   const url = `http://127.0.0.1:${httpPortOf(node)}/openapi.json`;
   const options = '--auth app:secret --seed 38 --max-examples 100 --no-color';
   const { code, text, err } = await place.sh(`'${program}' run ${url} ${options}`);
