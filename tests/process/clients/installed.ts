@@ -8,9 +8,7 @@ import { dependencyFolder, installDependencyOnce } from '@torc/testkit/install-o
 import { PYTHON } from '@torc/testkit/python-environment';
 
 const LIMIT_MS = 600_000;
-const JAVA_TOOLS = 'Java 17 or newer, Maven (Debian: default-jdk-headless, maven) and Maven Central';
-const FETCH_JARS =
-  'mvn --quiet --batch-mode org.apache.maven.plugins:maven-dependency-plugin:3.11.0:copy-dependencies -DoutputDirectory=lib';
+const MAVEN = { needs: 'Java 25, Maven 3.10 and Maven Central', steps: ['mvn --quiet --batch-mode'] } as const;
 
 const LANGUAGES = {
   node: { needs: 'npm and its registry', steps: ['npm ci --prefix . --ignore-scripts --no-audit --no-fund'] },
@@ -19,18 +17,16 @@ const LANGUAGES = {
     steps: [`${PYTHON} -m venv venv`, 'venv/bin/python -m pip install --quiet -r requirements.txt'],
   },
   go: { needs: 'Go 1.27 and its module proxy', steps: ['go build -buildvcs=false -o programs .'] },
-  java: {
-    needs: JAVA_TOOLS,
-    steps: [
-      FETCH_JARS,
-      'javac -proc:none -cp lib/* RedissonBloomFilter.java RedissonTransactions.java RestartProbe.java SentinelProbe.java Sessions.java',
-    ],
-  },
-  'lettuce-6': { needs: JAVA_TOOLS, steps: [FETCH_JARS, 'javac -proc:none -cp lib/* FixedAddressProbe.java'] },
+  java: MAVEN,
+  'lettuce-6': MAVEN,
 } as const;
 
 /** The arguments of `java` before the name of a class. */
-export const JAVA_ARGUMENTS: readonly string[] = ['-XX:TieredStopAtLevel=1', '-cp', '.:lib/*'];
+export const JAVA_ARGUMENTS: readonly string[] = [
+  '-XX:TieredStopAtLevel=1',
+  '-cp',
+  'target/classes:target/dependency/*',
+];
 
 export interface InstalledPrograms {
   readonly folder: string;
@@ -52,10 +48,12 @@ function install(language: keyof typeof LANGUAGES, source: string, folder: strin
   const { needs, steps } = LANGUAGES[language];
   // With cgo disabled, Go needs no C compiler.
   const env = { ...process.env, CGO_ENABLED: '0' };
+  const options = { cwd: folder, env, encoding: 'utf8', timeout: LIMIT_MS } as const;
   for (const step of steps) {
     const [file = '', ...args] = step.split(' ');
-    const { status, error, stderr } = spawnSync(file, args, { cwd: folder, env, encoding: 'utf8', timeout: LIMIT_MS });
-    if (status !== 0) return `needs ${needs}; ${step}: ${error?.message ?? stderr.slice(-500)}`;
+    const { status, error, stdout, stderr } = spawnSync(file, args, options);
+    // Maven prints its errors to stdout.
+    if (status !== 0) return `needs ${needs}; ${step}: ${error?.message ?? (stdout + stderr).slice(-1500)}`;
   }
   return false;
 }
