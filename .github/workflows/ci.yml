@@ -39,6 +39,22 @@ jobs:
         with:
           go-version-file: tests/process/clients/go/go.mod
           cache: false
+      - uses: actions/setup-java@v5
+        with:
+          distribution: temurin
+          java-version: 25
+      # The builds of actions/setup-python need a newer glibc than the container has.
+      - name: Install Python
+        run: |
+          micromamba create -y -q -p /opt/python --override-channels -c conda-forge "python=$(cat .python-version)"
+          echo /opt/python/bin >>"$GITHUB_PATH"
+      - name: Install Maven
+        env:
+          VERSION: 3.10.3
+        run: |
+          releases=https://repo.maven.apache.org/maven2/org/apache/maven/apache-maven
+          curl -fsSL "$releases/$VERSION/apache-maven-$VERSION-bin.tar.gz" | tar -xz -C /opt
+          echo "/opt/apache-maven-$VERSION/bin" >>"$GITHUB_PATH"
       - name: Run the tests
         env:
           ARGUMENTS: ${{ inputs.arguments }}
