@@ -1,7 +1,7 @@
 /** A program that `pack.extended.test.ts` compiles against the installed package, to check inference and wrong uses. */
 
 /** The validators that the program imports, besides Zod, which the package itself needs. */
-export const VALIDATORS: readonly string[] = ['valibot@1.6.0', 'arktype@3.0.7'];
+export const VALIDATORS: readonly string[] = ['valibot@1.6.0', 'arktype@3.0.11'];
 
 /** The function `misuse` is only compiled. The rest also runs, and prints one line for each validator. */
 export const TYPE_PROGRAM = `
