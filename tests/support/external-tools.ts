@@ -15,9 +15,8 @@ const nodes = `npm:node-${process.platform}-${process.arch}`;
 const manifest = JSON.stringify({
   private: true,
   dependencies: {
-    'node-oldest': `${nodes}@20.11.0`,
-    'node-22': `${nodes}@22.21.1`,
-    'node-24': `${nodes}@24.11.1`,
+    'node-oldest': `${nodes}@26.0.0`,
+    'node-unsupported': `${nodes}@20.11.0`,
     npm: '12.2.3',
     pnpm: '10.20.0',
     'typescript-5': 'npm:typescript@5.9.3',
@@ -26,11 +25,9 @@ const manifest = JSON.stringify({
 });
 const folder = dependencyFolder('external-tools', manifest);
 
-/** Paths of supported Node.js binaries, from the oldest version to the one that the repository pins. */
-export const NODE_JS_BINARIES: readonly string[] = [
-  ...['node-oldest', 'node-22', 'node-24'].map((name) => join(folder, 'node_modules', name, 'bin', 'node')),
-  join(binFolder, 'node'),
-];
+export const OLDEST_NODE_JS: string = join(folder, 'node_modules', 'node-oldest', 'bin', 'node');
+/** The oldest Node.js of Torc 0.6. */
+export const UNSUPPORTED_NODE_JS: string = join(folder, 'node_modules', 'node-unsupported', 'bin', 'node');
 export const COMPILERS: readonly string[] = [
   join(folder, 'node_modules', 'typescript-5', 'bin', 'tsc'),
   join(binFolder, 'tsc'),

@@ -1,7 +1,7 @@
 /** Compares the optimized functions on bytes with simple ones, at any offset and length. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { copyBytes, copyBetweenDataViews, latin1Text, dataViewOf, matchesBytes, moveBytes } from '../src/bytes.ts';
 
 const SIDE_BYTES = 70_000;

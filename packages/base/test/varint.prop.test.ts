@@ -1,7 +1,7 @@
 /** Compares varints of every length with a reference implementation that uses big integers. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteReader } from '../src/byte-reader.ts';
 import { varintBytes, writeVarint } from '../src/varint.ts';
 

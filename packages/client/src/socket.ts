@@ -2,7 +2,7 @@
  * Implements `ClientPlatform` with Node's TCP and TLS sockets, timers and random bytes. No other client file does I/O.
  */
 import { randomBytes, X509Certificate } from 'node:crypto';
-import { connect, type ConnectOpts, isIP, type LookupFunction, type Socket, type TcpSocketConnectOpts } from 'node:net';
+import { connect, isIP, type LookupFunction, type Socket, type TcpNetConnectOpts } from 'node:net';
 import { checkServerIdentity, connect as connectTls, createSecureContext, type SecureContext } from 'node:tls';
 import { TorcError } from './api/errors.ts';
 import type { ClientPlatform } from './connection/platform.ts';
@@ -93,7 +93,7 @@ export function tlsContextOf(tls: TlsOptions): SecureContext {
 
 /** Opens a TLS connection, and verifies the server's certificate. */
 export function openTlsSocket(
-  { host = '', port, lookup, onread }: TcpSocketConnectOpts & ConnectOpts,
+  { host = '', port, lookup, onread }: TcpNetConnectOpts,
   tls: TlsOptions,
 ): Socket {
   const name = tls.serverName ?? host;

@@ -11,7 +11,7 @@ import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { SimRandom } from '@torc/sim/random';
 import { FILE_HEADER_BYTES } from '@torc/storage/commit-log/frame';
 import { LogFile } from '@torc/storage/commit-log/log-file';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FsDisk } from '../src/ports/disk-fs.ts';
 
 const BLOCK_BYTES = 4096;

@@ -4,7 +4,7 @@
  */
 import { unionVectors, type VersionVector } from '@torc/base/record/version-vector';
 import { compareSiblings, type Sibling, type TorcRecord } from '@torc/base/record/record';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const interval = fc
   .tuple(fc.integer({ min: 1, max: 3 }), fc.integer({ min: 1, max: 12 }), fc.integer({ min: 0, max: 4 }))

@@ -19,7 +19,7 @@ import {
   writeExpiredRecordAsTombstone,
 } from '@torc/base/record/encoded-record';
 import { liveSiblings } from '@torc/base/record/visibility';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { anyRecord } from './arbitrary.ts';
 
 const RUNS = { numRuns: 2000 };

@@ -10,7 +10,7 @@ import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
 import { isSingleSiblingRecord, recordSupersedes } from '@torc/base/record/encoded-record';
 import { recordAfterWrite } from '@torc/base/record/write';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { anyRecord } from './arbitrary.ts';
 
 const RUNS = { numRuns: 3000 };

@@ -17,7 +17,7 @@ import {
   writeOptionalRecordFields,
 } from '@torc/base/record/encoded-record';
 import { recordAfterWrite } from '@torc/base/record/write';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { anyRecord } from './arbitrary.ts';
 
 test('overwriting a record in place gives the same bytes as recordAfterWrite and encodeRecord', () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { findVectorInvariantViolation, vectorCoversDot, unionVectors } from '@torc/base/record/version-vector';
 import { mergeRecords } from '@torc/base/record/merge';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { anyVector, anyRecord } from './arbitrary.ts';
 
 const RUNS = { numRuns: 2000 };

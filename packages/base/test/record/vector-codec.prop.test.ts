@@ -11,7 +11,7 @@ import {
   MAX_VERSION_VECTOR_INTERVALS,
 } from '@torc/base/record/vector-codec';
 import { encodeRecord, RECORD_HEADER_BYTES } from '@torc/base/record/codec';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { anyVector, anyRecord } from './arbitrary.ts';
 
 function refused(bytes: Uint8Array, why: RegExp): void {

@@ -165,7 +165,7 @@ function failureText(error: Error): string {
 
 /** Closes the IPC channel to the parent, which would otherwise keep this process alive. */
 function letGoOfParent(): void {
-  if (process.connected) process.disconnect();
+  if (process.connected) process.disconnect?.();
 }
 
 /**

@@ -1,7 +1,7 @@
 /** Benchmark values identify their key, and any changed byte is detected. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BenchValueGenerator, MIN_VALUE_BYTES } from '../../src/bench/bench-values.ts';
 
 const values = new BenchValueGenerator();

@@ -1,7 +1,7 @@
 /** Formatting of binary keys and values: no control characters reach a terminal, and the encodings are lossless. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { Context } from '@torc/client/api/context';
 import { toJsonBytes, printableValue, quoteBytes } from '@torc/server/bytes-text';
 import { formatReadResult } from '../../src/keys/read-result-text.ts';

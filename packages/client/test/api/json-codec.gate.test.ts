@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { runInNewContext } from 'node:vm';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { z } from 'zod';
 import { InvalidValue } from '../../src/api/views/codec/invalid-value.ts';
 import { JsonCodec } from '../../src/api/views/codec/json-codec.ts';

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { CodecError } from '@torc/base/errors';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { decodeGossip, encodeGossip } from '../../src/gossip/codec.ts';
 import {
   GOSSIP_TYPES,

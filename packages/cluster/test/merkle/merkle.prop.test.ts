@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MerkleTreeDiffDescent, MAX_TREE_NODES_PER_REQUEST } from '../../src/merkle/descent.ts';
 import { type KeyDigests, keyDifferences } from '../../src/merkle/key-differences.ts';
 import { hashRangesOfLeaves, type Digest, digestOf, MerkleTree, ROOT } from '../../src/merkle/tree.ts';

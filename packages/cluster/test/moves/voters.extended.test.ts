@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { repairedVoters } from '../../src/moves/voters.ts';
 import { replicationSummaryOf } from '../../src/placement/fault-tolerance.ts';
 import { replicaEditsOf } from '../../src/placement/moves.ts';

@@ -1,7 +1,7 @@
 /** Compares the array-backed request log with a plain list of all requests. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RequestLog } from '../../src/replication/request-log.ts';
 import type { LoggedRequest } from '../../src/replication/messages.ts';
 import { ZERO_POSITION, type LogPosition } from '../../src/replication/position.ts';

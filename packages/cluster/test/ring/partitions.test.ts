@@ -1,7 +1,7 @@
 /** Tests that partitions are equal hash ranges that cover the ring, and that doubling splits each in two. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { InvariantError } from '@torc/base/assert';
 import { partitionOf } from '@torc/base/position';
 import { MAX_PARTITION_BITS, partitionCount } from '../../src/ring/partitions.ts';

@@ -1,7 +1,7 @@
 /** Compares a table with a `Map` under generated writes and removals. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { LuaTable } from '../../src/runtime/table.ts';
 import type { Value } from '../../src/runtime/values.ts';
 

@@ -1,7 +1,7 @@
 /** Tests that scan cursors are numbers below 2^53 that are ordered by ring position. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { partitionOf } from '@torc/base/position';
 import { EngineKey } from '@torc/storage/key';
 import {

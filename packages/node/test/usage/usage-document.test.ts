@@ -3,7 +3,7 @@ import { readFileSync } from 'node:fs';
 import { test } from 'node:test';
 import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   decodeMultiSlotUsageEntries,
   encodeMultiSlotUsageEntries,

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import { ByteRange } from '@torc/base/byte-range';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { CodecError } from '@torc/base/errors';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   RESULT_KINDS,
   type CommandsMessage,

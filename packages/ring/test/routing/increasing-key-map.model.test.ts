@@ -1,7 +1,7 @@
 /** Checks `IncreasingIntegerKeyMap` against a `Map`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { IncreasingIntegerKeyMap } from '../../src/routing/increasing-integer-key-map.ts';
 
 test('the map behaves like a built-in Map for increasing keys with gaps, and removals in any order', () => {

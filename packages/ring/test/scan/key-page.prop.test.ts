@@ -1,7 +1,7 @@
 /** Tests that the pages of a large hash tag return every key once, and are collected in bounded memory. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { END_CURSOR, isLocalCursor, pageBoundaryOf } from '@torc/node/store/scan-cursor';
 import { KeyPage } from '../../src/scan/key-page.ts';
 

@@ -7,7 +7,7 @@
  * connection, the underlying handle is therefore moved into a new socket that is created with `onread`. This relies on
  * an undocumented field; if that field is missing, the original socket is used.
  */
-import { Socket, type OnReadOpts, type SocketConstructorOpts } from 'node:net';
+import { type BoundSocket, Socket } from 'node:net';
 
 export const READ_BUFFER_BYTES: number = 64 * 1024;
 
@@ -17,11 +17,10 @@ export const READ_BUFFER_BYTES: number = 64 * 1024;
  */
 const shared: Uint8Array = new Uint8Array(READ_BUFFER_BYTES);
 
-interface Handle {
+/** The public types allow only a `BoundSocket` as a handle. */
+interface Handle extends BoundSocket {
   useUserBuffer?: unknown;
 }
-
-type Adoption = SocketConstructorOpts & { readonly handle: Handle; readonly onread: OnReadOpts };
 
 /**
  * Returns a new socket for the same connection. Its `data` events carry the shared buffer and the byte count, and the
@@ -40,7 +39,6 @@ export function withSharedReadBuffer(given: Socket): Socket {
     socket.emit('data', shared, length);
     return true;
   };
-  const options: Adoption = { handle, allowHalfOpen: true, onread: { buffer: shared, callback } };
-  const socket: Socket = new Socket(options);
+  const socket: Socket = new Socket({ handle, allowHalfOpen: true, onread: { buffer: shared, callback } });
   return socket;
 }

@@ -4,6 +4,8 @@
  */
 import { KeyObject, randomBytes, webcrypto } from 'node:crypto';
 import { isIP } from 'node:net';
+// The X.509 library needs this polyfill, and fails to load without it.
+import 'reflect-metadata';
 import * as x509 from '@peculiar/x509';
 
 /** A certificate and its private key, in PEM format. */

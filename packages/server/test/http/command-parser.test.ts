@@ -1,7 +1,7 @@
 /** The parser of request bodies agrees with `JSON.parse`, except that numbers keep their text. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseCommand, parseCommands } from '../../src/http/commands/command-parser.ts';
 import { HttpError } from '../../src/http/http-error.ts';
 import { MAX_ARGUMENTS_PER_REQUEST, MAX_COMMANDS_PER_REQUEST } from '../../src/http/limits.ts';

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { memberText } from '../../src/settings/peer-list.ts';
 import { BootstrapSimulation, type BootstrapNodeModel, type NodePlan } from './bootstrap-simulation.ts';
 

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BLOCK_OVERHEAD_BYTES, BlockCache, blockHash } from '../../src/cache/block-cache.ts';
 
 const TWO_40 = 2 ** 40;

@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { BlockCache } from '../../src/cache/block-cache.ts';
 import { usableMemoryBytes, MemoryBudget } from '../../src/cache/memory-budget.ts';
 import { RecordCache } from '../../src/cache/record-cache.ts';

@@ -1,7 +1,7 @@
 /** Compares the record cache with a map. It must never return a wrong or removed record, or exceed its size limit. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { RecordCache } from '../../src/cache/record-cache.ts';
 import { EngineKey } from '../../src/key.ts';
 

@@ -1,7 +1,7 @@
 /** Tests the encoding of log file headers and frames: they round-trip, and any flipped bit is detected. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { asciiBytes } from '@torc/base/bytes';
 import {
   KEY_COUNT_INCREMENT,

@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compressLz4Block, decompressLz4Block } from '../../src/compression/lz4-block.ts';
 import { decodeSmallBlock } from '../../src/compression/lz4-small-block.ts';
 

@@ -1,7 +1,7 @@
 /** Tests strict validation of data blocks. Valid blocks pass, and mutated blocks never cause an exception or a hang. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { dataViewOf, writeU32 } from '@torc/base/bytes';
 import { BlockValidator } from '../../src/inspect/block-validator.ts';
 import { DataBlockBuilder, restartArrayOffset } from '../../src/sstable/data-block.ts';

@@ -7,7 +7,7 @@ import { applyEdit, emptyManifestContents, contentsToSnapshotEdit } from '../../
 import { readEdit, writeEdit } from '../../src/manifest/edit-codec.ts';
 import type { VersionEdit } from '../../src/manifest/edit.ts';
 import { SAMPLE_EDITS, edits, pairs, anyManifestTable } from './manifest-fixture.ts';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 function encode(edit: VersionEdit): { bytes: Uint8Array; items: number } {
   const writer = new ByteWriter();

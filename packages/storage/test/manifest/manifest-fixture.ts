@@ -1,7 +1,7 @@
 /** Helpers that build table metadata and edits, open a manifest, and inspect its file. */
 import type { Disk } from '@torc/base/ports/disk';
 import { asciiBytes } from '@torc/base/bytes';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { readWholeFile } from '../../src/commit-log/log-reader.ts';
 import type { LogFilePorts } from '../../src/commit-log/log-file.ts';
 import { StartupDamagePolicy, type SkippedDamagedRegion } from '../../src/commit-log/salvage.ts';

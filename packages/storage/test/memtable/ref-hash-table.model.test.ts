@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MemtableHashTable } from '../../src/memtable/memtable-hash-table.ts';
 
 /** Generates hashes with few distinct home slots, so that probe sequences grow long, wrap around and overlap. */

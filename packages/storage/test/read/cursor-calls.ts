@@ -3,7 +3,7 @@
  * keys are few, and some are prefixes of others, so that sources, bounds and seek targets often coincide.
  */
 import assert from 'node:assert/strict';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { compareBytes } from '@torc/base/bytes';
 import { encodeRecord } from '@torc/base/record/codec';
 import {

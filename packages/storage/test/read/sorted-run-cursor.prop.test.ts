@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import type { ArrayEntry } from './array-cursor.ts';
 import { CURSOR_AT_END, CURSOR_AT_ENTRY } from '../../src/cursor.ts';
 import { SortedRunCursor, type SortedRunTable } from '../../src/read/sorted-run-cursor.ts';

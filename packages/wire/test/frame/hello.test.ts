@@ -6,7 +6,7 @@ import { CodecError } from '@torc/base/errors';
 import { decodeBye, encodeBye } from '@torc/wire/frame/bye';
 import { decodeHello, encodeHello, versionOfHello, type Hello } from '@torc/wire/frame/hello';
 import { FRAME_LIMITS } from '@torc/wire/frame/limits';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 
 const name = (maxLength: number): fc.Arbitrary<string> => fc.stringMatching(new RegExp(`^[!-~]{1,${maxLength}}$`));
 

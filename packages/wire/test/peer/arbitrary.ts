@@ -8,7 +8,7 @@ import { MEMBER_FITNESSES } from '../../src/peer/sentinel-messages.ts';
 import { STREAM_RESET_REASONS } from '@torc/wire/peer/tracking-messages';
 import { SCRIPT_SUBCOMMANDS } from '@torc/wire/peer/script-messages';
 import { TUNNEL_FRAME_TYPES } from '@torc/wire/peer/tunnel-messages';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { FEED_ACTIONS } from '../../src/peer/feed-messages.ts';
 
 const upTo = (largest: number): fc.Arbitrary<number> =>

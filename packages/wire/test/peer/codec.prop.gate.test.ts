@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { decodeMessage, encodeMessageInto, encodedMessageBytes } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { anyMessage, MESSAGES } from './arbitrary.ts';
 import { byteFieldsOf } from './byte-fields.ts';
 import { encodeMessage } from './encode.ts';

@@ -9,7 +9,7 @@ import { CodecError } from '@torc/base/errors';
 import { SimRandom } from '@torc/sim/random';
 import { decodeMessage } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { MESSAGES } from './arbitrary.ts';
 import { byteFieldsOf } from './byte-fields.ts';
 import { encodeMessage } from './encode.ts';

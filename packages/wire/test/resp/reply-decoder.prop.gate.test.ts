@@ -1,7 +1,7 @@
 /** Tests the reply decoder with generated replies split at random, and with random garbage. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { CodecError } from '@torc/base/errors';
 import { ReplyBuffer } from '../../src/resp/reply-buffer.ts';
 import { ErrorReply, type Reply } from '../../src/resp/reply.ts';

@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { after, it } from 'node:test';
 import { SEED } from '@torc/testkit/seed';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { InvalidValue, open } from 'torc';
 import { z } from 'zod';
 

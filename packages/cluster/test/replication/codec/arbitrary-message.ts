@@ -1,7 +1,7 @@
 /**
  * fast-check generators for replication messages. As in real ones, an item often repeats fields of the previous item.
  */
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { packEntries } from '../../../src/replication/codec/entries.ts';
 import type {
   Ack,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { concatBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import {
   decodeReplicationMessage,
   encodeReplicationMessage,

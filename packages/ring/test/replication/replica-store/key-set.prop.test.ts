@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ChangeListReader, encodeKeyList } from '../../../src/replication/replica-store/change-list.ts';
 import { EngineKeySet } from '../../../src/replication/replica-store/key-set.ts';
 

@@ -1,7 +1,7 @@
 /** The text by which the page shows and names a key, and the replicas that it reads from TORC.EXPLAIN. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { parseKeyReplicas } from '../../../src/http/page/key-replicas.ts';
 import { parseOptionallyQuotedBytes, formatBytesQuotedIfNeeded } from '../../../src/bytes-text.ts';
 

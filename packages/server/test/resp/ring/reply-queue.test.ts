@@ -1,7 +1,7 @@
 /** Tests that replies are sent in command order, and the limits on the commands in progress. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import fc from 'fast-check';
+import * as fc from 'fast-check';
 import { ByteRange } from '@torc/base/byte-range';
 import { withReplyMemoryAccounting, type ReplyRenderer } from '@torc/commands/render';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
