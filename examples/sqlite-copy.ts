@@ -1,6 +1,6 @@
 /**
  * Keeps an SQLite table in step with the keys `product:*`. Each page is stored in one transaction with its cursor, so
- * the program may be killed at any time. `node:sqlite` needs Node.js 22.18 or newer.
+ * the program may be killed at any time.
  *
  * Run it: npm run example sqlite-copy. To follow a server instead, add its URL and a file: `redis://localhost:7379
  * copy.db`. Its database needs a feed, from `torc db feed 0`.

@@ -3,9 +3,9 @@
  * Node version that the repository pins (`node_modules/.bin/node`). Progress goes to stderr, because scripts read the
  * command's stdout (`torc ready ...`).
  *
- * It is plain JavaScript without dependencies, because in a fresh clone it runs on the system's Node 20. It spawns the
+ * It is plain JavaScript without dependencies, because in a fresh clone it runs on the system's Node. It spawns the
  * pinned Node by path: in `npm ci && node x.ts`, the shell would resolve `node` before the install had provided the
- * newer one.
+ * pinned one.
  */
 import { spawn } from 'node:child_process';
 import { existsSync } from 'node:fs';

@@ -21,7 +21,7 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: ${{ inputs.timeout-minutes }}
     container:
-      image: node:20-bookworm
+      image: node:26-bookworm
       options: --privileged --init
     defaults:
       run:

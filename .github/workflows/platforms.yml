@@ -60,7 +60,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-node@v4
         with:
-          node-version: 20
+          node-version: 26
       - name: Run npm test without root
         # With CI=true, a test that is skipped for a missing program would fail the run.
         run: |

@@ -1,13 +1,13 @@
 # One Torc node in a container: docker build -f packaging/docker/Dockerfile -t torc .
 # By default it listens on loopback only. See docs/operating/deploy.md, and compose.yaml for a ring.
 
-FROM node:24-bookworm-slim AS build
+FROM node:26-bookworm-slim AS build
 WORKDIR /src
 COPY . .
 # Installs the locked dependencies, builds, and creates the npm package.
 RUN npm run pack
 
-FROM node:24-bookworm-slim
+FROM node:26-bookworm-slim
 COPY --from=build /src/build/torc-*.tgz /tmp/torc.tgz
 COPY package-lock.json /tmp/torc-lock.json
 # Like `npm install --global`, but with the tested versions of the lock file, and not the newest that the ranges allow.

@@ -1,6 +1,6 @@
 /**
- * Bundles the parts of the AWS SDK that backups use. Installed from npm, the SDK has thousands of files, and its
- * version ranges would pull in later releases that drop Node.js 20. The bundle pins the tested versions.
+ * Bundles the parts of the AWS SDK that backups use. Installed from npm, the SDK has thousands of files. The
+ * bundle also pins the tested versions.
  */
 import { existsSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,7 +17,7 @@ export async function bundleAwsSdk(): Promise<string> {
     bundle: true,
     platform: 'node',
     format: 'esm',
-    target: 'node20.11',
+    target: 'node26',
     // Prefer the SDK's ES modules, because only they can be tree-shaken.
     mainFields: ['module', 'main'],
     conditions: ['module'],

@@ -65,7 +65,7 @@ async function bundleEntries(entries: readonly string[], options: BuildOptions):
     bundle: true,
     format: 'esm',
     platform: 'node',
-    target: 'node20.11',
+    target: 'node26',
     conditions: ['torc-src'],
     sourcemap: true,
     sourcesContent: false,

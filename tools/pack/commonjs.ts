@@ -1,5 +1,5 @@
 /**
- * Converts the bundled library to CommonJS, for Jest and for versions of Node.js that cannot `require` an ES module.
+ * Converts the bundled library to CommonJS, for Jest, which cannot `require` an ES module without a flag.
  * The export conditions `module-sync` and `module` give other loaders the ES modules, so that they load only one copy.
  *
  * esbuild cannot split a CommonJS bundle. Converting each chunk keeps the classes that `torc` and `torc/client` share,
@@ -21,7 +21,7 @@ export function writeCommonJs(folder: string, entries: readonly string[]): void 
     const { code } = transformSync(text.replaceAll(CHUNK_IMPORT, '$1.cjs'), {
       format: 'cjs',
       platform: 'node',
-      target: 'node20.11',
+      target: 'node26',
       // Jest rejects `import()` without an experimental flag.
       supported: { 'dynamic-import': false },
       define: { 'import.meta.url': '__moduleUrl' },

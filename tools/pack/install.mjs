@@ -21,7 +21,7 @@ const MAX_EMPTY_POLLS = 5;
 
 /**
  * These flags override NODE_ENV and the user's settings. Engines are not checked and warnings are hidden, because
- * packages that need a newer Node run on the pinned one.
+ * the packages run on the pinned Node, and not on the one that runs npm.
  */
 const NPM_FLAGS = `--include=dev --include=optional --include=peer --package-lock --bin-links --no-engine-strict
   --no-save --no-audit --no-fund --loglevel=error`.split(/\s+/);

@@ -12,7 +12,7 @@ export interface SystemNodeJs {
   readonly version: string;
 }
 
-const oldestMajor = 20;
+const oldestMajor = 26;
 
 /**
  * The first `node` on PATH outside every `node_modules/.bin`, or undefined. Throws when it is older than we support.

@@ -125,7 +125,7 @@ describe('the Dockerfile', { timeout: 240_000 }, () => {
           .join('')
           .replace(/^.* CMD /, ''),
       ) as string[];
-      // Like the image's Node.js, and unlike Node.js 20, the one that runs the tests supports proxies.
+      // Like the image's Node.js, the one that runs the tests supports proxies.
       assert.equal(probe, 'node');
       // The probe must ignore the container's proxy. The node itself stands in for one that does not work.
       const proxy = { NODE_USE_ENV_PROXY: '1', http_proxy: `https://127.0.0.1:${metricsPort}`, no_proxy: 'none' };

@@ -17,16 +17,17 @@ import { filesUnder } from '../../../tools/source/files.ts';
 import {
   COMPILERS,
   installExternalTools,
-  NODE_JS_BINARIES,
   NPM_12,
+  OLDEST_NODE_JS as oldest,
   runOutsideCheckout,
   PNPM,
+  UNSUPPORTED_NODE_JS,
   YARN,
 } from '../../support/external-tools.ts';
 import { TYPE_PROGRAM, VALIDATORS } from '../library/typed/type-program.ts';
 import { assertServerAndProgramRun, assertTypesCompile, createProject, version } from './installed-package.ts';
 
-const [oldest = '', , newer = ''] = NODE_JS_BINARIES;
+const newest = process.execPath;
 const [olderCompiler = ''] = COMPILERS;
 
 /** A program that exercises more of the library's API, using only the built package. */
@@ -91,17 +92,17 @@ describe('the npm package', { timeout: 900_000 }, () => {
     using s3 = new MockS3();
     await writeFile(join(directory, 'token'), 'jwt');
     isolateAws(await s3.listen(), { AWS_ROLE_ARN: 'role', AWS_WEB_IDENTITY_TOKEN_FILE: 'token' });
-    for (const node of [oldest, process.execPath]) {
+    for (const node of [oldest, newest]) {
       const line = `'${node}' node_modules/torc/dist/torc/main.js backup list s3://bucket 2>&1`;
       assert.equal(await runOutsideCheckout(directory, 'sh', '-c', line), 'there is no backup in s3://bucket\n');
     }
     assert.equal(s3.requests.at(-1)?.headers['x-amz-security-token'], 'token-2');
   }
 
-  it('installs with npm, runs on older Node versions, and compiles with TypeScript 5', async () => {
+  it('installs with npm, runs on the oldest Node.js, and compiles with TypeScript 5', async () => {
     const directory = await createProject(folder, 'npm');
     await runOutsideCheckout(directory, 'npm', 'install', '--prefer-offline', tarball);
-    for (const node of NODE_JS_BINARIES.slice(0, -1)) await assertServerAndProgramRun(directory, node);
+    await assertServerAndProgramRun(directory, oldest);
     await writeFile(join(directory, 'more.mjs'), MORE);
     assert.equal(await runOutsideCheckout(directory, oldest, 'more.mjs'), 'cluster v\nclient unavailable\n');
     await listsBackupsWithRole(directory);
@@ -109,12 +110,12 @@ describe('the npm package', { timeout: 900_000 }, () => {
     const trace = await runOutsideCheckout(directory, oldest, '--enable-source-maps', 'trace.mjs');
     assert.match(trace, /^Torc\n.* at .*packages\/torc\/src\/cluster\/[\w-]+\.ts:\d+/s);
 
-    await assertTypesCompile(directory, newer, olderCompiler);
+    await assertTypesCompile(directory, newest, olderCompiler);
 
     await writeFile(join(directory, 'dispose.mts'), DISPOSING);
     const flags = ['--strict', '--target', 'es2022', '--lib', 'es2022,dom', '--module', 'nodenext'];
-    await runOutsideCheckout(directory, newer, olderCompiler, ...flags, 'dispose.mts');
-    for (const node of [oldest, process.execPath]) {
+    await runOutsideCheckout(directory, newest, olderCompiler, ...flags, 'dispose.mts');
+    for (const node of [oldest, newest]) {
       assert.equal(await runOutsideCheckout(directory, node, 'dispose.mjs'), '0\nclosed\nclosed\n');
     }
   });
@@ -127,17 +128,17 @@ describe('the npm package', { timeout: 900_000 }, () => {
     assert.ok(examples.length > 0 && !examples.some((text) => / as [A-Za-z]|!\./.test(text)), 'no example has a cast');
     for (const [at, text] of [TYPE_PROGRAM, ...examples].entries()) await writeFile(join(directory, `${at}.mts`), text);
     for (const compiler of COMPILERS) {
-      await runOutsideCheckout(directory, newer, compiler, '--init');
-      await runOutsideCheckout(directory, newer, compiler, '--noEmit');
+      await runOutsideCheckout(directory, newest, compiler, '--init');
+      await runOutsideCheckout(directory, newest, compiler, '--noEmit');
       await rm(join(directory, 'tsconfig.json'));
     }
     const lines = ['zod', 'valibot', 'arktype'].map(
       (name) => `1 the stored value of the key "${name}:b" is invalid at balance\n`,
     );
-    assert.equal(await runOutsideCheckout(directory, process.execPath, '0.mts'), lines.join(''));
+    assert.equal(await runOutsideCheckout(directory, newest, '0.mts'), lines.join(''));
   });
 
-  it('installs globally with the npm command in the manual', async () => {
+  it('installs globally with the npm command in the manual, and refuses an unsupported Node.js', async () => {
     const prefix = join(folder, 'global');
     const page = readFileSync(join(root, 'docs/operating/install.md'), 'utf8');
     const path = /^npm install --global --prefix \S+ (\S+)/m.exec(page)?.[1]?.replace('*', version) ?? '';
@@ -147,6 +148,9 @@ describe('the npm package', { timeout: 900_000 }, () => {
     const command = join(prefix, 'bin', 'torc');
     assert.equal(await versionOf([command]), version);
     await smokeTestServer([command]);
+
+    const refusal = await runOutsideCheckout(folder, 'sh', '-c', `'${UNSUPPORTED_NODE_JS}' '${command}' --help 2>&1; echo $?`);
+    assert.equal(refusal, 'torc: Node.js 20.11.0 is too old: install Node.js 26 or newer\n1\n');
   });
 
   it('runs with npx, and installs with pnpm and Yarn 1', async () => {
@@ -154,11 +158,11 @@ describe('the npm package', { timeout: 900_000 }, () => {
     await cp(tarball, join(directory, 'torc.tgz'));
     assert.equal(await runOutsideCheckout(directory, 'npx', '--yes', './torc.tgz', '--version'), `${version}\n`);
     const pnpm = await createProject(folder, 'pnpm');
-    await runOutsideCheckout(pnpm, newer, PNPM, 'add', '--prefer-offline', tarball);
-    await assertServerAndProgramRun(pnpm, newer);
+    await runOutsideCheckout(pnpm, newest, PNPM, 'add', '--prefer-offline', tarball);
+    await assertServerAndProgramRun(pnpm, newest);
     const yarn = await createProject(folder, 'yarn');
-    await runOutsideCheckout(yarn, newer, YARN, 'add', `file:${tarball}`);
-    await assertServerAndProgramRun(yarn, newer);
+    await runOutsideCheckout(yarn, newest, YARN, 'add', `file:${tarball}`);
+    await assertServerAndProgramRun(yarn, newest);
   });
 
   it('installs from a Git URL with npm 12 and the setting in the manual', async () => {
@@ -177,7 +181,7 @@ describe('the npm package', { timeout: 900_000 }, () => {
     const page = readFileSync(join(root, 'docs/using/library-setup.md'), 'utf8');
     await writeFile(join(directory, '.npmrc'), /`(allow-git=\w+)`/.exec(page)?.[1] ?? '');
     const install = [NPM_12, 'install', '--prefer-offline', `git+file://${repository}`];
-    await runOutsideCheckout(directory, process.execPath, ...install);
-    for (const node of [oldest, process.execPath]) await assertServerAndProgramRun(directory, node);
+    await runOutsideCheckout(directory, newest, ...install);
+    for (const node of [oldest, newest]) await assertServerAndProgramRun(directory, node);
   });
 });

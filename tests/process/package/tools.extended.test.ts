@@ -11,23 +11,22 @@ import {
   COMPILERS,
   installCached,
   installExternalTools,
-  NODE_JS_BINARIES,
+  OLDEST_NODE_JS as oldest,
   runOutsideCheckout,
 } from '../../support/external-tools.ts';
 import { createProject, version } from './installed-package.ts';
 
 const TOOLS = {
-  '@types/node': '20.19.25',
+  '@types/node': '26.6.13',
   bun: '1.5.0',
-  deno: '2.9.6',
+  deno: '2.9.10',
   jest: '30.5.2',
   'ts-jest': '29.4.16',
   typescript: '5.9.3',
   vite: '8.4.6',
-  webpack: '5.114.5',
+  webpack: '5.114.6',
 };
 
-const [oldest = ''] = NODE_JS_BINARIES;
 const newest = process.execPath;
 
 /** Uses system errors, both kinds of worker thread, and all code that is loaded on demand. One store stays open. */
@@ -143,11 +142,12 @@ describe('the packed library', { timeout: 900_000 }, () => {
 
   after(() => rmSync(folder, { recursive: true, force: true }));
 
-  it('can be required on the oldest Node.js, and is the imported module on the newest', async () => {
+  it('can be required, and is then the imported module', async () => {
     assert.equal(await run(oldest, 'program.cjs'), `${RESULTS}\n`);
-    assert.equal(await run(oldest, '--print', "require('torc').Torc.name"), 'Torc\n');
+    // The flag selects the CommonJS copy, which Jest uses.
+    assert.equal(await run(oldest, '--no-require-module', '--print', "require('torc').Torc.name"), 'Torc\n');
     const comparison = "import('torc').then(({ Torc }) => console.log(Torc === require('torc').Torc))";
-    for (const runtime of [newest, tool('bun')]) assert.equal(await run(runtime, '--eval', comparison), 'true\n');
+    for (const runtime of [oldest, newest, tool('bun')]) assert.equal(await run(runtime, '--eval', comparison), 'true\n');
   });
 
   it('starts its threads from their files while those are unchanged, which gives them native LZ4', async () => {
