@@ -9,7 +9,6 @@
 import { randomBytes } from 'node:crypto';
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
-import { groupBy } from '@torc/base/group-by';
 import { type CompressedBlock, totalUncompressedBytes, unpackBlocks } from '@torc/server/backup/block';
 import { sumBy } from '../sum-by.ts';
 import { BackupError, DamagedBackup } from './backup-error.ts';
@@ -43,7 +42,7 @@ export class BackupArchive {
   /** Lists the folders, oldest first. Files that Torc did not write are omitted. */
   async folders(): Promise<BackupFolderListing[]> {
     const all = (await this.target.list(ID)).filter(({ name }) => FILE.test(name));
-    const folders = [...groupBy(all, ({ name }) => name.slice(0, name.indexOf('/')))].map(
+    const folders = [...Map.groupBy(all, ({ name }) => name.slice(0, name.indexOf('/')))].map(
       ([id, files]): BackupFolderListing => {
         const has = (file: string): boolean => files.some(({ name }) => name === `${id}/${file}`);
         const isUnfinished = has(BACKUP_RUNNING_MARKER_FILE) || has(`${BACKUP_RUNNING_MARKER_FILE}.tmp`);

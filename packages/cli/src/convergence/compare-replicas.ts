@@ -3,7 +3,6 @@
  * partitions whose leader changes are retried at the new leader.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { groupBy } from '@torc/base/group-by';
 import { AskError } from '@torc/server/net/ask-server';
 import type { FollowerComparisonReport, PartitionComparisonReport } from '@torc/server/convergence';
 import { ErrorReply } from '@torc/wire/resp/reply';
@@ -82,7 +81,7 @@ function byLeader(
   results: Iterable<PartitionComparison>,
 ): ReadonlyMap<string, readonly PartitionComparison[]> {
   const { classes, members } = mergePartitionLeaderReports(view);
-  return groupBy([...results], ({ placementClass, partition }) => {
+  return Map.groupBy(results, ({ placementClass, partition }) => {
     const leader = classes.find(({ name }) => name === placementClass)?.leaders[partition];
     const node = members.find(({ actor }) => actor === leader)?.node ?? '';
     return view.answers.get(node) instanceof AskError ? '' : node;

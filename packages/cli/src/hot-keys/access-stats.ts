@@ -1,7 +1,6 @@
 /**
  * Aggregates and formats the nodes' access statistics for `torc hot`. The JSON field names are a released interface.
  */
-import { groupBy } from '@torc/base/group-by';
 import { placementClassIndexOf, indexInPlacementClass, type HotSpotReport } from '@torc/server/status';
 import { toJsonBytes, type JsonTextOrHexBytes, quoteBytes } from '@torc/server/bytes-text';
 import { type Cell, numericCell, renderTable } from '../table.ts';
@@ -123,5 +122,5 @@ function sum<T>(items: readonly T[], valueOf: (item: T) => number): number {
 }
 
 function groups<T>(items: readonly T[], nameOf: (item: T) => string | number): [T, ...T[]][] {
-  return [...groupBy(items, nameOf).values()] as [T, ...T[]][];
+  return [...Map.groupBy(items, nameOf).values()] as [T, ...T[]][];
 }

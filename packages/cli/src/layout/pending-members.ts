@@ -1,6 +1,5 @@
 /** Reports and awaits the members that have not confirmed a change of levels or budgets. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { groupBy } from '@torc/base/group-by';
 import type { DatabaseStatus } from '@torc/server/status';
 import type { MembershipChangePoller } from '../membership-changes/ask-changes.ts';
 import { CHANGE_POLL_INTERVAL_MS } from '../membership-changes/wait-for-changes.ts';
@@ -8,7 +7,7 @@ import { CHANGE_POLL_INTERVAL_MS } from '../membership-changes/wait-for-changes.
 /** Returns one line for each set of members that databases wait for. */
 export function pendingMemberLines(all: readonly DatabaseStatus[]): string[] {
   const pending = all.filter(({ pendingMembers }) => pendingMembers !== undefined);
-  return [...groupBy(pending, ({ pendingMembers = [] }) => pendingMembers.join(', '))].map(([members, alike]) => {
+  return [...Map.groupBy(pending, ({ pendingMembers = [] }) => pendingMembers.join(', '))].map(([members, alike]) => {
     const databases = `${alike.length === 1 ? 'database' : 'databases'} ${alike.map(({ db }) => db).join(', ')}`;
     return `the settings of ${databases} are pending on ${members}, whose clients may still get the old ones`;
   });

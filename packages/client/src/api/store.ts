@@ -2,7 +2,6 @@
  * The library's key-value API, shared by an embedded node, an in-process cluster and a remote ring. It validates and
  * copies arguments, and handles contexts, siblings, timeouts and abort signals.
  */
-import { groupBy } from '@torc/base/group-by';
 import { CHANGES_OPTIONS, changesOf, type ChangesOptions, FEED_OPTIONS, type FeedOptions } from './changes.ts';
 import type { ChangePage, KeyChange } from './feed-follower.ts';
 import { expiringIncrementWords } from './views/atomic/scripts.ts';
@@ -568,7 +567,7 @@ export async function runSequentiallyPerKey<O, R>(
   window: number,
   run: (operation: O, at: number) => Promise<R>,
 ): Promise<readonly R[]> {
-  const chains = groupBy([...operations.keys()], (at) => nameOf(operations[at] as O));
+  const chains = Map.groupBy(operations.keys(), (at) => nameOf(operations[at] as O));
   const results = new Array<R>(operations.length);
   const waiting = [...chains.values()];
   let next = 0;

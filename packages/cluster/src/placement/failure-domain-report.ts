@@ -2,7 +2,6 @@
  * The state of a ring's data centres and zones, and the failures that it survives with the members that are up. A zone
  * is a rack of the topology. The field names are public: `torc status` and `torc replicas` print them.
  */
-import { groupBy } from '@torc/base/group-by';
 import { membersInService } from '../topology/out-of-service.ts';
 import { formatReplicationFactor, replicationFactorOf } from '../topology/replication-factor.ts';
 import type { Member, Topology } from '../topology/topology.ts';
@@ -103,5 +102,5 @@ function domainStatusesOf(topology: Topology, down: ReadonlySet<number>): Failur
 }
 
 function sortedGroupsOf(members: readonly Member[], level: 'dc' | 'rack'): [string, Member[]][] {
-  return [...groupBy(members, (member) => member[level])].sort(([a], [b]) => (a < b ? -1 : 1));
+  return [...Map.groupBy(members, (member) => member[level])].sort(([a], [b]) => (a < b ? -1 : 1));
 }

@@ -1,6 +1,5 @@
 /** Sends a transaction to the leaders that `transaction-plan.ts` has chosen, and builds the reply of EXEC. */
 import { asciiBytes } from '@torc/base/bytes';
-import { groupBy } from '@torc/base/group-by';
 import type { RequestOutcome } from '@torc/ring/request';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { Call } from '../call.ts';
@@ -229,7 +228,7 @@ function wholeReply(steps: readonly Step[], outcome: RequestOutcome): Uint8Array
 
 /** Splits one leader's reply into a reply per command. If the whole group failed, each command gets that error. */
 function leaderResultOf(reply: Uint8Array, outcome: RequestOutcome, count: number): LeaderResult {
-  const messages = groupBy(messagesPublishedOnLeader(outcome), ({ step }) => step);
+  const messages = Map.groupBy(messagesPublishedOnLeader(outcome), ({ step }) => step);
   if (isArray(reply)) return { replies: elementsOf(reply), messages, isCommitted: true };
   const text = firstLineOf(reply);
   const error = encodeErrorReply(text.replace(EXEC_ABORT, ''));

@@ -1,5 +1,4 @@
 /** Estimates the disk space that this node's replicas would take if they were up to date. */
-import { groupBy } from '@torc/base/group-by';
 import type { ReplicationHost } from '@torc/ring/replication/replication-host';
 import type { PickNodeDependencies } from '@torc/ring/shared-parts';
 import type { NodeDatabaseStats } from '@torc/wire/peer/database-messages';
@@ -30,7 +29,7 @@ export async function estimateReplicaBytes(deps: ReplicaSizeEstimateDeps): Promi
     return [leadership?.leaderOf(partition), ...peers].find((node) => reports.has(node)) ?? ring.actor;
   };
   let totalBytes = 0;
-  for (const [node, wanted] of groupBy(heldBy(ring.actor), sourceOf)) {
+  for (const [node, wanted] of Map.groupBy(heldBy(ring.actor), sourceOf)) {
     const held = heldBy(node);
     for (const stats of reports.get(node) ?? own) {
       const countIn = (some: readonly number[]): number => some.filter((one) => partitions.spans(one, stats.db)).length;

@@ -1,5 +1,4 @@
 /** The hints that a member holds, grouped by the leader that they are waiting for. The field names are public. */
-import { groupBy } from '@torc/base/group-by';
 import type { RingMember } from '../member.ts';
 
 export interface WaitingHints {
@@ -17,7 +16,7 @@ export function waitingHints({
   ring,
   router,
 }: Pick<RingMember, 'leaders' | 'ring' | 'router'>): WaitingHints[] {
-  const byLeader = groupBy(leaders.hints.held, ({ partition }) => {
+  const byLeader = Map.groupBy(leaders.hints.held, ({ partition }) => {
     const leader = router.routes.to(partition);
     return leader === undefined ? null : (ring.member(leader)?.id ?? null);
   });

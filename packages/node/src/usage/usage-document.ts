@@ -7,7 +7,6 @@
  */
 import { asciiBytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
-import { groupBy } from '@torc/base/group-by';
 import type { DocumentDefinition } from '../documents/shared-document.ts';
 import { withChecksum } from '../documents/small-file.ts';
 
@@ -86,8 +85,8 @@ export function mergeMultiSlotUsageEntries(entries: readonly MultiSlotUsageEntry
   const sorted = entries.toSorted(
     (a, b) => a.db - b.db || compare(a.kind, b.kind) || b.atMs - a.atMs || compare(encodeEntry(a), encodeEntry(b)),
   );
-  const distinct = [...groupBy(sorted, entryIdOf).values()].flatMap((same) => same.slice(0, 1));
-  const latest = [...groupBy(distinct, ({ db, kind }) => `${db} ${kind}`).values()].flatMap((same) => [
+  const distinct = [...Map.groupBy(sorted, entryIdOf).values()].flatMap((same) => same.slice(0, 1));
+  const latest = [...Map.groupBy(distinct, ({ db, kind }) => `${db} ${kind}`).values()].flatMap((same) => [
     ...same.filter(({ group }) => group === undefined),
     ...same.filter(({ group }) => group !== undefined).slice(0, MAX_GROUPS),
   ]);

@@ -15,7 +15,6 @@
  *    slow clock first asks all members, for a limited time.
  */
 import { readU32 } from '@torc/base/bytes';
-import { groupBy } from '@torc/base/group-by';
 import type { Random } from '@torc/base/ports/random';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { actorIdForHintedHandoffWrites, HYBRID_CLOCK_STAMPS_PER_MS, stampFromWallMs } from '@torc/base/record/dot';
@@ -186,8 +185,8 @@ export class DiskHistoryCheck implements DiskHistory {
     const lateBelow = Math.max(history.horizon, below);
     const own = this.#ownHints();
     if (own.every(({ stamp }) => stamp >= lateBelow)) return true;
-    const byAge = groupBy(own, this.#ageTestOf(peer, history, verdict));
-    const lateKeys = [...groupBy((byAge.get('new') ?? []).map(decodedHint), keyTextOf).values()].filter((ofKey) =>
+    const byAge = Map.groupBy(own, this.#ageTestOf(peer, history, verdict));
+    const lateKeys = [...Map.groupBy((byAge.get('new') ?? []).map(decodedHint), keyTextOf).values()].filter((ofKey) =>
       ofKey.some(({ hint }) => hint.stamp < lateBelow),
     );
     const startStamp = stampFromWallMs(Math.max(history.wallMs - (clock.monotonicMs() - this.#startedMs), 0));

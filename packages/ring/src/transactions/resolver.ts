@@ -7,7 +7,6 @@
  * 2. A commit record is deleted only when all participants have committed their writes.
  * 3. A lock whose primary does not answer is dropped. An intent never is: its keys are in doubt instead.
  */
-import { groupBy } from '@torc/base/group-by';
 import type { SlotLock, TransactionLocks } from '@torc/cluster/transactions/lock-table';
 import type { CommitRecord } from '@torc/cluster/transactions/messages';
 import { runInBackground } from '@torc/storage/background-errors';
@@ -95,7 +94,7 @@ export class Resolver {
     const { node, records } = this.#deps;
     const applied = this.#applied.filter((record) => this.#isCurrent(record));
     this.#applied = [];
-    for (const [partition, due] of groupBy(applied, (record) => record.partition)) {
+    for (const [partition, due] of Map.groupBy(applied, (record) => record.partition)) {
       const deleteAll = (): void => due.forEach((record) => records.delete(record));
       if (!node.backgroundWriter.write(partition, deleteAll)) this.#applied.push(...due);
     }

@@ -7,7 +7,6 @@
  *    They are queued by hash range, so that routing finds each leader, and a leaderless range delays no other.
  */
 import type { Level } from '@torc/base/consistency-level';
-import { groupBy } from '@torc/base/group-by';
 import {
   databaseOfSlot,
   firstPositionOfSlot,
@@ -111,14 +110,14 @@ class StepSender {
   }
 
   #enqueueAdded(): void {
-    for (const [destination, steps] of groupBy(this.#added.splice(0), ({ slot }) => this.#destinationOf(slot))) {
+    for (const [destination, steps] of Map.groupBy(this.#added.splice(0), ({ slot }) => this.#destinationOf(slot))) {
       if (destination === undefined) this.#enqueueByRange(steps);
       else this.#enqueue(`node ${destination}`, steps, destination);
     }
   }
 
   #enqueueByRange(steps: readonly Step[]): void {
-    for (const [id, inRange] of groupBy(steps, ({ slot }) => this.#rangeIdOf(slot)))
+    for (const [id, inRange] of Map.groupBy(steps, ({ slot }) => this.#rangeIdOf(slot)))
       this.#enqueue(`range ${id}`, inRange);
   }
 

@@ -1,5 +1,4 @@
 /** Describes the consequences of missing replicas: commands that fail now, and data that is gone. */
-import { groupBy } from '@torc/base/group-by';
 import { countWithNounText, durationText, listText } from '@torc/base/quantity-text';
 import type { UnmetLevel } from '@torc/control/status/level-status';
 import { AskError } from '../net/ask-server.ts';
@@ -12,7 +11,7 @@ export function unmetLevelProblems({ answers }: ClusterView): string[] {
     answer instanceof AskError || answer.ring === undefined ? [] : [{ node, all: answer.ring.unmetLevels }],
   );
   const found = reports.flatMap(({ node, all }) => all.map((unmet) => ({ node, unmet })));
-  return [...groupBy(found, ({ unmet }) => JSON.stringify(unmet)).values()].flatMap((alike) => {
+  return [...Map.groupBy(found, ({ unmet }) => JSON.stringify(unmet)).values()].flatMap((alike) => {
     const through = alike.length === reports.length ? '' : ` through ${listText(alike.map(({ node }) => node))}`;
     return alike.slice(0, 1).map(({ unmet }) => unmetLevelText(unmet, through));
   });

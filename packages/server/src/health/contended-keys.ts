@@ -1,5 +1,4 @@
 /** Merges the members' reports on contended keys, and describes them with their remedies. */
-import { groupBy } from '@torc/base/group-by';
 import type { ContendedKey } from '@torc/ring/transactions/lock-contention';
 import { AskError } from '../net/ask-server.ts';
 import type { NodeStatus } from '../status.ts';
@@ -13,7 +12,7 @@ export type PrefixFilter = (db: number) => boolean;
 /** Returns one line for each database. */
 export function contentionWarnings(statuses: Iterable<NodeStatus | AskError>, isVisible: PrefixFilter): string[] {
   const keys = [...statuses].flatMap((one) => (one instanceof AskError ? [] : (one.ring?.contendedKeys ?? [])));
-  return [...groupBy(keys, ({ db }) => db)].map(
+  return [...Map.groupBy(keys, ({ db }) => db)].map(
     ([db, same]) =>
       `commands across slots contend for a key of database ${db}${isVisible(db) ? prefixesText(same) : ''}, and run one at a time: give their keys one hash tag, move their program to an unsharded database, or run torc db unshard ${db}`,
   );

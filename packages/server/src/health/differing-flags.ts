@@ -1,5 +1,4 @@
 /** Finds flags that give clients other guarantees or limits, depending on the member that serves them. */
-import { groupBy } from '@torc/base/group-by';
 import { listText } from '@torc/base/quantity-text';
 import { AskError } from '../net/ask-server.ts';
 import type { ClusterView } from './cluster-view.ts';
@@ -11,8 +10,8 @@ export function differingFlagWarnings({ answers }: ClusterView): string[] {
       ? []
       : Object.entries(answer.flags ?? {}).map(([flag, value]) => ({ node, flag, value })),
   );
-  return [...groupBy(given, ({ flag }) => flag)].flatMap(([flag, all]) => {
-    const groups = groupBy(
+  return [...Map.groupBy(given, ({ flag }) => flag)].flatMap(([flag, all]) => {
+    const groups = Map.groupBy(
       all.toSorted((a, b) => (a.node < b.node ? -1 : 1)),
       ({ value }) => value,
     );

@@ -1,5 +1,4 @@
 /** Describes data centres and zones to operators: those that are down, and those that the ring depends on. */
-import { groupBy } from '@torc/base/group-by';
 import { countWithNounText, listText } from '@torc/base/quantity-text';
 import { DEFAULT_DC, DEFAULT_RACK } from '@torc/ring/membership/first-topology';
 import type { FailureDomainReport, FailureDomainStatus } from '@torc/control/status/failure-domain-status';
@@ -100,7 +99,7 @@ function membersWithoutDc(members: Members): Members {
 }
 
 function membersWithoutZone(members: Members): Members {
-  const byDc = groupBy(members, ({ dc }) => dc);
+  const byDc = Map.groupBy(members, ({ dc }) => dc);
   return [...byDc.values()].flatMap((inDc) => membersWithDefaultLabel(inDc, 'rack', DEFAULT_RACK));
 }
 

@@ -1,5 +1,4 @@
 /** Describes changes of ring-wide settings that have not reached every member. */
-import { groupBy } from '@torc/base/group-by';
 import { listText } from '@torc/base/quantity-text';
 import type { PendingSettings } from '@torc/control/status/pending-settings';
 import { AskError } from '../net/ask-server.ts';
@@ -30,7 +29,7 @@ export function pendingSettingsProblems({ answers }: ClusterView): string[] {
         .map((member) => ({ member, reporter, title: TITLES[settings] ?? settings }));
     }),
   );
-  return [...groupBy(reports, ({ member }) => member)].map(([member, own]) => {
+  return [...Map.groupBy(reports, ({ member }) => member)].map(([member, own]) => {
     const listOf = (field: 'reporter' | 'title'): string => listText([...new Set(own.map((one) => one[field]))]);
     return `settings are pending on ${member}, which has not confirmed the ${listOf('title')} of ${listOf('reporter')}, and may apply older ones to its clients: reconnect ${member}, or keep it stopped until it can reach the ring`;
   });

@@ -1,5 +1,4 @@
 /** Reports the members that refuse each other because their releases are too far apart. */
-import { groupBy } from '@torc/base/group-by';
 import { incompatibilityText } from '@torc/base/protocol';
 import { listText } from '@torc/base/quantity-text';
 import { AskError } from '../net/ask-server.ts';
@@ -12,7 +11,7 @@ interface Refusal {
 
 /** Returns one problem for each pair of releases. */
 export function refusedReleaseProblems(view: ClusterView): string[] {
-  const byReleases = groupBy(refusalsOf(view), ({ own, peer }) => `${own.protocol} ${peer.protocol}`);
+  const byReleases = Map.groupBy(refusalsOf(view), ({ own, peer }) => `${own.protocol} ${peer.protocol}`);
   return Array.from(byReleases.values(), (alike) => {
     const sideOf = (side: keyof Refusal): { name: string; protocol: number } => ({
       name: listText([...new Set(alike.map((refusal) => refusal[side].node))].sort()),

@@ -10,7 +10,6 @@
  */
 import { randomBytes } from 'node:crypto';
 import type { Socket } from 'node:net';
-import { groupBy } from '@torc/base/group-by';
 import { nodeNameOf } from '../tls/certificates.ts';
 import { TlsAcceptor } from '../tls/tls-acceptor.ts';
 import { AcceptorHandshake, MAGIC, NONCE_BYTES, handshakeRefusalText, type HandshakeCredentials } from './handshake.ts';
@@ -109,7 +108,7 @@ export class PeerAuthenticator {
    * most, and closes that address's oldest one.
    */
   #evictOne(): void {
-    const groups = [...groupBy([...this.#waiting], ([, address]) => address).values()];
+    const groups = [...Map.groupBy(this.#waiting, ([, address]) => address).values()];
     const [socket] = groups.reduce((largest, group) => (group.length > largest.length ? group : largest))[0] as [
       Socket,
       string,

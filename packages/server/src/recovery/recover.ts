@@ -3,7 +3,6 @@
  * members.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { groupBy } from '@torc/base/group-by';
 import type { PartitionReplicaReport } from '@torc/ring/replication/recovery/replica-recovery';
 import { type StuckPartition, stuckPartitions } from '@torc/ring/replication/recovery/stuck-partitions';
 import { AskError } from '../net/ask-server.ts';
@@ -63,7 +62,7 @@ export async function recoverWithDataLoss(
   let stuck = agreed;
   for (let round = 0; round < MAX_ROUNDS && stuck.length > 0; round += 1) {
     const steps = stuck.flatMap((one) => one.at.map((node) => ({ ...one, node })));
-    const orders = groupBy(steps, ({ node, step, placementClass }) => `${node} ${step} ${placementClass}`);
+    const orders = Map.groupBy(steps, ({ node, step, placementClass }) => `${node} ${step} ${placementClass}`);
     const sent = [...orders.values()].map((order) => {
       const { node, step, placementClass } = order[0] as (typeof steps)[number];
       return askMember(status, ask, node, [step, placementClass, order.map(({ partition }) => partition).join()]);

@@ -8,7 +8,6 @@
  * 3. No two operations on a key write the same value, so a value identifies its write.
  */
 import { assert } from '@torc/base/assert';
-import { groupBy } from '@torc/base/group-by';
 
 /** The value of a register, or `undefined` if it is absent. */
 export type RegisterValue = string | undefined;
@@ -86,7 +85,7 @@ export class History {
   }
 
   byKey(): Map<string, Operation[]> {
-    return groupBy(this.#operations, (operation) => operation.key);
+    return Map.groupBy(this.#operations, (operation) => operation.key);
   }
 
   #moment(atMs: number): HistoryMoment {

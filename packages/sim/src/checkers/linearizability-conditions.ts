@@ -31,7 +31,6 @@
  *   the CAS started. The register then held a value at some moment during the CAS, which explains the failure.
  * - No operation of the period can end before the CAS starts, and no end that early can be carried into the period.
  */
-import { groupBy } from '@torc/base/group-by';
 import {
   indexOfFirstGreaterThan,
   SuccessorBlockEndTimeIndex,
@@ -84,7 +83,7 @@ export function buildFailedCasConstraints(
 ): FailedCasConstraints {
   const filter = new FailedCasFilter(facts, blocks, after);
   const kept = filter.kept();
-  const byValue = groupBy(kept, ({ expected }) => expected);
+  const byValue = Map.groupBy(kept, ({ expected }) => expected);
   return {
     limits: new Map([...byValue].map(([value, conditions]) => [value, new OverwriteDeadlineFromFailedCas(conditions)])),
     ends: kept.map(({ span }) => span.end).sort((a, b) => a - b),

@@ -1,5 +1,4 @@
 /** The call log of a run: every client request with its reply. It is the input of the checkers. */
-import { groupBy } from '@torc/base/group-by';
 import type { HistoryMoment } from '../checkers/history.ts';
 import { formatDbAndKey } from './buckets.ts';
 import type { ClusterWorld } from './cluster-world.ts';
@@ -80,7 +79,7 @@ export class CallLog {
   }
 
   byKey(): ReadonlyMap<string, readonly CompletedCall[]> {
-    return groupBy(this.calls, formatDbAndKey);
+    return Map.groupBy(this.calls, formatDbAndKey);
   }
 
   counts(): OperationCounts {

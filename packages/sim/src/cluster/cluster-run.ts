@@ -6,7 +6,6 @@
  */
 import { InvariantError } from '@torc/base/assert';
 import type { Level } from '@torc/base/consistency-level';
-import { groupBy } from '@torc/base/group-by';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { DEFAULT_HINT_POLICY } from '@torc/ring/hints/hint-policy';
 import { burstCountOf } from './bursts.ts';
@@ -186,7 +185,7 @@ export class ClusterRun {
       if (!(error instanceof InvariantError)) throw error;
       this.#violations.push(`invariant violated: ${error.stack ?? error.message}`);
     }
-    const struck = groupBy(this.#faults.injected, ({ kind }) => kind);
+    const struck = Map.groupBy(this.#faults.injected, ({ kind }) => kind);
     return {
       violations: this.#violations,
       nodes: shape.members.length,

@@ -2,7 +2,6 @@
  * Simulates the operator of a cluster. It requests membership changes as the command-line tool would, even while faults
  * are active.
  */
-import { groupBy } from '@torc/base/group-by';
 import { unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import type { ReplicationFactor } from '@torc/cluster/topology/replication-factor';
 import { memberOf } from '@torc/cluster/topology/topology';
@@ -127,7 +126,7 @@ export class SimClusterOperator {
     const replicaCount = min + this.#random.below(Math.max(Math.min(max, hostDcs.length) - min, 0) + 1);
     if (hostDcs.length < replicaCount || this.#random.chance(0.4)) return { replicaCount, replicaCountByDc: [] };
     while (hostDcs.length > replicaCount) hostDcs.splice(this.#random.below(hostDcs.length), 1);
-    const replicaCountByDc = [...groupBy(hostDcs, (dc) => dc)].map(([dc, { length }]) => ({
+    const replicaCountByDc = [...Map.groupBy(hostDcs, (dc) => dc)].map(([dc, { length }]) => ({
       dc,
       replicaCount: length,
     }));

@@ -2,7 +2,6 @@
  * Runs a scenario. Reports which requests succeeded for the clients of each data centre in each phase, whether that
  * matches the expectations, and any violated guarantee.
  */
-import { groupBy } from '@torc/base/group-by';
 import type { Level } from '@torc/base/consistency-level';
 import { FINAL_READ_CLIENT_NAME, type CompletedCall } from './call-log.ts';
 import { ClusterRun } from './cluster-run.ts';
@@ -56,7 +55,7 @@ function rowsOf(
       ? []
       : [{ ...row, kind, phase: phase.name, dc: dcs.get(row.client) ?? 'any' }];
   });
-  const groups = groupBy(placed, ({ phase, dc, kind, level }) => `${phase} ${dc} ${kind} ${String(level)}`);
+  const groups = Map.groupBy(placed, ({ phase, dc, kind, level }) => `${phase} ${dc} ${kind} ${String(level)}`);
   return [...groups.values()].map((group) => {
     const { phase, dc, kind, level } = group[0] as (typeof group)[number];
     const count = (...outcomes: readonly string[]): number =>

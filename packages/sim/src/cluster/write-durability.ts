@@ -3,7 +3,6 @@
  * acknowledgement, each replica's disk is copied, keeping only the data that would survive a power failure. The copies
  * are opened and checked after the run.
  */
-import { groupBy } from '@torc/base/group-by';
 import type { Level } from '@torc/base/consistency-level';
 import { composeNodeParts } from '@torc/node/compose';
 import { TorcNode } from '@torc/node/node';
@@ -25,7 +24,7 @@ export interface WriteDurabilityCheckInput {
 
 export async function checkWriteDurability({ write, disks }: WriteDurabilityCheckInput): Promise<readonly string[]> {
   const { level } = write;
-  for (const group of groupBy(disks, ({ dc }) => (level === 'each_quorum' ? dc : '')).values()) {
+  for (const group of Map.groupBy(disks, ({ dc }) => (level === 'each_quorum' ? dc : '')).values()) {
     let missing = needed(level, group.length);
     for (const { image } of group) if (missing > 0 && (await holds(image, write))) missing -= 1;
     if (missing > 0)

@@ -5,7 +5,6 @@
  * A window has all entries of its tables within its range. The range shrinks when there are too many.
  */
 import { compareBytes } from '@torc/base/bytes';
-import { groupBy } from '@torc/base/group-by';
 import { RECORD_HEADER_BYTES } from '@torc/base/record/codec';
 import { type BackgroundContext, isStorageFailure } from '../background/background-context.ts';
 import { CURSOR_AT_END, CURSOR_NEEDS_DISK_READ, type CursorResultCode } from '../cursor.ts';
@@ -91,7 +90,7 @@ export class NameWindow {
     try {
       for (const live of added) if (!(await this.#read(engine, live, share))) return;
       this.#cut();
-      const groups = groupBy(this.#entries, ({ table }) => table);
+      const groups = Map.groupBy(this.#entries, ({ table }) => table);
       const tables = [...kept, ...added.map(({ table }) => table.number)];
       this.tables = new Map(tables.map((table) => [table, groups.get(table) ?? []]));
     } catch (error) {

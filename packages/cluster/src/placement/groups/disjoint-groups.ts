@@ -5,7 +5,6 @@
  * Overlapping groups (`replica-groups.ts`) would need up to three times the minimum moves after a removal. Disjoint
  * groups need at most twice: when a group loses a node, its other nodes replace those that later leave other groups.
  */
-import { groupBy } from '@torc/base/group-by';
 import type { ReplicaAssignmentGrid } from '../grid.ts';
 import { ceilWithTolerance, floorWithTolerance } from '../shares.ts';
 
@@ -15,7 +14,7 @@ type Domain = readonly number[];
 /** Returns the nodes of each data centre, rack or host, if each holds exactly one replica of every partition. */
 export function fullCopyDomainsOf({ domains, load, rows, width }: ReplicaAssignmentGrid): Domain[] | undefined {
   for (const domainOf of [domains.dcOf, domains.rackOf, domains.hostOf]) {
-    const nodes = groupBy([...load.keys()], (node) => domainOf[node]);
+    const nodes = Map.groupBy(load.keys(), (node) => domainOf[node]);
     const isSpread = (row: Int32Array): boolean => new Set(Array.from(row, (node) => domainOf[node])).size === width;
     if (nodes.size === width && rows.every(isSpread)) return [...nodes.values()];
   }
@@ -43,7 +42,7 @@ export function disjointGroups(
     const aligned = at === 0 ? holders : alignedHolders(grid, groups, nodes, shares);
     const chosen = grid.moveCount - moveCountOf(holders) + moveCountOf(aligned) <= maxMoves ? aligned : holders;
     for (const [partition, node] of chosen.entries()) grid.swap(partition, holders[partition] as number, node);
-    groups = groups.flatMap((group) => [...groupBy(group, (partition) => chosen[partition]).values()]);
+    groups = groups.flatMap((group) => [...Map.groupBy(group, (partition) => chosen[partition]).values()]);
   }
   return grid;
 }

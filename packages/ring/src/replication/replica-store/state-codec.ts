@@ -6,7 +6,6 @@
 import { ByteReader, MAX_VARINT_BYTES } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
 import { asciiBytes, latin1Text } from '@torc/base/bytes';
-import { groupBy } from '@torc/base/group-by';
 import type {
   ReplicaDataStatus,
   PersistedPartitionState,
@@ -119,7 +118,7 @@ export function readLogRangeWithoutPartitionWrites(bytes: Uint8Array): LogRangeW
  * list is grouped by placement class, so that each one's name and partition count are written only once.
  */
 export function writeLogPositionBookmark(writer: ByteWriter, entries: readonly LogPositionBookmarkEntry[]): void {
-  for (const [placementClass, ofClass] of groupBy(entries, ({ name }) => name.placementClass)) {
+  for (const [placementClass, ofClass] of Map.groupBy(entries, ({ name }) => name.placementClass)) {
     writer.varint(placementClass.length);
     writer.raw(asciiBytes(placementClass));
     writer.varint(ofClass[0]?.name.bits ?? 0);

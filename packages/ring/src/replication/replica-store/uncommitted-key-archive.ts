@@ -13,7 +13,6 @@
  */
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
-import { groupBy } from '@torc/base/group-by';
 import type { BacklogEntry } from '@torc/cluster/replication/backlog';
 import type { EncodedRecordChanges, EncodedKeys } from '@torc/cluster/replication/changes';
 import type { LogPosition } from '@torc/cluster/replication/position';
@@ -90,7 +89,7 @@ export class UncommittedKeyArchive {
     let fromBatch = neededBatch < firstBatch ? firstBatch : this.#span.fromBatch;
     const keys = new UncommittedKeys(tails);
     if (neededBatch < endBatch && !segment.read(neededBatch, keys)) fromBatch = endBatch;
-    for (const ofPartition of groupBy(keys.all(), ({ partition }) => partition).values()) this.#putKeys(ofPartition);
+    for (const ofPartition of Map.groupBy(keys.all(), ({ partition }) => partition).values()) this.#putKeys(ofPartition);
     const span = { fromBatch, endBatch };
     this.#putSpan(span);
     const batch = this.#engine.openBatch;
@@ -166,7 +165,7 @@ export class RecoveredUncommittedChanges {
     this.#valuesOf = valuesOf;
     this.#tails = tails;
     const keys = Number.isFinite(tails.firstBatch) ? archive.read(tails)?.all() : [];
-    this.#keys = keys && groupBy(keys, ({ partition }) => partition);
+    this.#keys = keys && Map.groupBy(keys, ({ partition }) => partition);
   }
 
   /**

@@ -1,5 +1,4 @@
 /** Merges the members' hot keys, slow and unknown commands, and scaling decisions, as far as a user may see them. */
-import { groupBy } from '@torc/base/group-by';
 import type { CompiledAclRights } from '@torc/commands/acl/rights';
 import { MAX_UNKNOWN_COMMANDS } from '@torc/commands/admin/info/unknown-commands';
 import {
@@ -38,7 +37,7 @@ export function clusterActivityVisibleToUser(
 
 function hotKeys(details: HealthReportDetailsByNode, rights: CompiledAclRights): HotKey[] {
   const reported = [...details.values()].flatMap((one) => one.hotKeys);
-  return [...groupBy(reported, ({ name }) => name)]
+  return [...Map.groupBy(reported, ({ name }) => name)]
     .map(([name, same]) => ({
       ...parseHotKeyIntoDbAndKey(name),
       perSecond: same.reduce((sum, one) => sum + one.perSecond, 0),

@@ -1,5 +1,4 @@
 /** Derives the state of the ring from its members' reports, with the same rules as `torc status`. */
-import { groupBy } from '@torc/base/group-by';
 import type { NodeLoadMetrics, NodeState, NodeSummary, ClusterOverview } from '@torc/dashboard/model';
 import type { MissingDashboardReportReason } from '@torc/ring/peers/peer-dashboard-reports';
 import {
@@ -130,7 +129,7 @@ function nodeViews(
   const { missing } = survey;
   const { members } = view.ring;
   const hasLocations = new Set(members.map(({ dc, rack }) => `${dc}/${rack}`)).size > 1;
-  const byLeader = groupBy(led, (leader) => leader);
+  const byLeader = Map.groupBy(led, (leader) => leader);
   return members.map((member) => {
     const { node: name } = member;
     // A node becomes a member shortly before it first connects.

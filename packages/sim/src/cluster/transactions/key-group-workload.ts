@@ -5,7 +5,6 @@
  * If these commands are atomic, a group behaves like one register. Every reply must therefore show the same state for
  * all its keys, and the group's history must be linearizable, including the reads of single keys.
  */
-import { groupBy } from '@torc/base/group-by';
 import { History, type Request } from '../../checkers/history.ts';
 import { checkRegister } from '../../checkers/linearizability.ts';
 import type { SimRandom } from '../../random.ts';
@@ -157,7 +156,7 @@ function requestOf({ name, value = '' }: GroupCall): Request {
 function commandsOf({ name, keys, value = '' }: GroupCall): KeyCommand[] {
   if (name === 'GET') return keys.map((key) => ({ key, args: [name, key] }));
   if (name === 'SET') return keys.map((key) => ({ key, args: [name, key, value] }));
-  return [...groupBy(keys, databaseOfKey).values()].map((own) => {
+  return [...Map.groupBy(keys, databaseOfKey).values()].map((own) => {
     const words = name === 'MSET' ? own.flatMap((key) => [key, value]) : name === 'LCS' ? own.slice(0, 2) : own;
     return { key: own[0] as string, args: [name, ...words] };
   });

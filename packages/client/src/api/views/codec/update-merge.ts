@@ -8,7 +8,6 @@
  *    is one whose `id` has changed.
  */
 import { types } from 'node:util';
-import { groupBy } from '@torc/base/group-by';
 import { invalidAt, type Place } from './invalid-value.ts';
 import { exactTextOf, findDamage, roundedNumberOf } from './json-text.ts';
 import type { SchemaRuns } from './schema-runs.ts';
@@ -75,7 +74,7 @@ export class UpdateMerge {
     const isLong = (leaf: unknown): boolean => typeof leaf === 'number' && Math.abs(leaf) > Number.MAX_SAFE_INTEGER;
     const received = new Set(leavesOf(update.before).filter(isLong));
     const long = leavesOf(update.stored).filter((leaf) => received.has(parsedLeafOf(leaf)));
-    this.#longNumbers = groupBy([...new Set(long)], parsedLeafOf);
+    this.#longNumbers = Map.groupBy(new Set(long), parsedLeafOf);
     this.#root = pairOf(update.stored, update.before);
     this.#update = update;
   }
@@ -180,10 +179,10 @@ export class UpdateMerge {
     const isComplete = (): boolean => this.#update.keepsHidden && !differencesOf(pair.from, pair.to).some(isAddition);
     if (isUntouched && isComplete() && containersOf(pairOf(after, pair.to)).every(isInPlace)) return pair.from;
     const elements = [...pair.children.values()];
-    const byId = groupBy(elements, ({ to }) => idOf(to));
-    const byValue = groupBy(elements.toReversed(), ({ to }) => textOf(to));
+    const byId = Map.groupBy(elements, ({ to }) => idOf(to));
+    const byValue = Map.groupBy(elements.toReversed(), ({ to }) => textOf(to));
     const texts = after.map(textOf);
-    const copies = groupBy(texts, (text) => text);
+    const copies = Map.groupBy(texts, (text) => text);
     // Without an origin, an element has a known source only if it is unedited, and no equal one has come or gone.
     const isKnown = texts.map((text) => [1, copies.get(text)?.length].includes(byValue.get(text)?.length));
     return after.map((element, at) => {
