@@ -85,8 +85,7 @@ function parseFaults(list: string): readonly FaultName[] {
 function enterNamespace(): void {
   if (process.env['NEMESIS_UNSHARED'] !== undefined || spawnSync('unshare', [...UNSHARE, 'true']).status !== 0) return;
   const command = ['env', 'unshare', ...UNSHARE, process.execPath, ...process.execArgv, ...process.argv.slice(1)];
-  const { execve } = process as { execve?: (file: string, args: readonly string[], env: NodeJS.ProcessEnv) => never };
-  execve?.('/usr/bin/env', command, { ...process.env, NEMESIS_UNSHARED: '1' });
+  process.execve?.('/usr/bin/env', command, { ...process.env, NEMESIS_UNSHARED: '1' });
 }
 
 async function nemesis(): Promise<void> {

@@ -4,11 +4,6 @@
  */
 const TWO_32 = 4294967296;
 
-/** `ArrayBuffer.transfer`, which is available from Node 22. */
-interface Transferable {
-  transfer?(newLength?: number): ArrayBuffer;
-}
-
 /**
  * Minimum size of an `ArrayBuffer` that is detached in order to free its memory early. At the first detach, V8 discards
  * all compiled code that uses typed arrays, and adds a check to every access from then on. Only freeing a large buffer
@@ -18,10 +13,10 @@ const MIN_DETACHED_BYTES = 1536 * 1024;
 
 /**
  * Frees a large array immediately instead of waiting for the garbage collector. Neither the array nor any other view of
- * its buffer may be used afterwards.
+ * its buffer may be used afterwards. Shared memory is left alone.
  */
 export function freeBufferNow(bytes: Uint8Array): void {
-  if (bytes.length >= MIN_DETACHED_BYTES) (bytes.buffer as Transferable).transfer?.(0);
+  if (bytes.length >= MIN_DETACHED_BYTES && 'transfer' in bytes.buffer) bytes.buffer.transfer(0);
 }
 
 /**
@@ -29,7 +24,7 @@ export function freeBufferNow(bytes: Uint8Array): void {
  * copying from them throws. A smaller buffer is returned as it is.
  */
 export function detachViews(buffer: ArrayBuffer): ArrayBuffer {
-  return buffer.byteLength < MIN_DETACHED_BYTES ? buffer : ((buffer as Transferable).transfer?.() ?? buffer);
+  return buffer.byteLength < MIN_DETACHED_BYTES ? buffer : buffer.transfer();
 }
 
 /** Ranges up to this size are copied in a loop, which is cheaper than creating a typed-array view. */

@@ -132,16 +132,6 @@ function checkRepeatedFlags(command: Command): void {
   });
 }
 
-/**
- * Returns a user-facing message if loading the CLI failed because the open-file limit is too low. This can happen on
- * Node 20, which opens all modules at once.
- */
-export function moduleLoadErrorMessage(error: unknown): string | undefined {
-  const code = error instanceof Error && 'code' in error ? error.code : undefined;
-  if (code !== 'EMFILE' && code !== 'ENFILE') return undefined;
-  return `the limit on open files is too low to load the command (${code}): raise it to 256 or more (ulimit -n, LimitNOFILE= in systemd, --ulimit nofile= in Docker), or upgrade Node.js`;
-}
-
 const ALIASES: ReadonlyMap<string, string> = new Map([
   ['-v', '--version'],
   ['-V', '--version'],

@@ -4,11 +4,10 @@ import process from 'node:process';
 import { type Command, CommanderError } from 'commander';
 import { stopYoungGenerationGrowth } from '@torc/server/process/heap-flags';
 import { setExitCode } from './exit.ts';
-import { torcProgram, moduleLoadErrorMessage, resolveCommandAliases } from './program.ts';
+import { torcProgram, resolveCommandAliases } from './program.ts';
 import { handleOutputErrors } from './output-errors.ts';
 import { dropKubernetesServiceVars } from './settings/kubernetes-service-vars.ts';
 
-const FAILED = 1;
 const USAGE = 2;
 
 dropKubernetesServiceVars(process.env);
@@ -20,14 +19,7 @@ try {
   const program = await (typed[0] === 'start' ? withCompileCache(load) : load());
   await program.parseAsync(typed, { from: 'user' });
 } catch (error) {
-  const problem = moduleLoadErrorMessage(error);
-  if (problem !== undefined) {
-    process.stderr.write(`torc: ${problem}\n`);
-    setExitCode(FAILED);
-  } else if (!(error instanceof CommanderError)) {
-    throw error;
-  } else {
-    // Commander also throws after printing the help or the version, with exit code 0.
-    setExitCode(error.exitCode === 0 ? 0 : USAGE);
-  }
+  if (!(error instanceof CommanderError)) throw error;
+  // Commander also throws after printing the help or the version, with exit code 0.
+  setExitCode(error.exitCode === 0 ? 0 : USAGE);
 }

@@ -1,16 +1,7 @@
-/** The spellings that the command line accepts, its answers to others, and its message when it cannot be loaded. */
+/** The spellings that the command line accepts, and its answers to others. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { moduleLoadErrorMessage, resolveCommandAliases, torcProgram } from '../src/program.ts';
-
-test('EMFILE or ENFILE while loading the CLI gives advice to raise the open-file limit', () => {
-  for (const code of ['EMFILE', 'ENFILE']) {
-    const problem = moduleLoadErrorMessage(Object.assign(new Error('open'), { code }));
-    assert.match(problem ?? '', new RegExp(`^the limit on open files is too low .*${code}.*: raise it .*ulimit -n`));
-  }
-  assert.equal(moduleLoadErrorMessage(Object.assign(new Error('x'), { code: 'ERR_MODULE_NOT_FOUND' })), undefined);
-  assert.equal(moduleLoadErrorMessage('text'), undefined);
-});
+import { resolveCommandAliases, torcProgram } from '../src/program.ts';
 
 test('aliases such as SET, HELP and -V are accepted, also in upper case', () => {
   assert.deepEqual(resolveCommandAliases(['SET', 'K', 'V']), ['put', 'K', 'V']);

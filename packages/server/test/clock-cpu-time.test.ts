@@ -6,12 +6,7 @@ import { test } from 'node:test';
 import { promisify } from 'node:util';
 import { SystemClock } from '../src/ports/clock-system.ts';
 
-test('without process.threadCpuUsage, as in Node 20, the CPU time omits other threads', {
-  skip: process.platform !== 'linux',
-}, async (t) => {
-  const original = Object.getOwnPropertyDescriptor(process, 'threadCpuUsage');
-  if (original !== undefined) t.after(() => Object.defineProperty(process, 'threadCpuUsage', original));
-  Reflect.deleteProperty(process, 'threadCpuUsage');
+test('the CPU time omits other threads', async (t) => {
   const clock = new SystemClock();
   t.after(() => clock.close());
   const jobs: Promise<Buffer>[] = [];

@@ -50,6 +50,6 @@ test('the fragment size comes from stat if Node does not report it', {
   skip: process.platform !== 'linux' && 'only Linux has two block sizes',
 }, (t) => {
   const folder = folderFor(t);
-  const { frsize } = fs.statfsSync(folder) as unknown as { frsize: number };
+  const { frsize } = fs.statfsSync(folder);
   assert.equal(freeBytesWith(folder, { blocks: 100, bavail: 10, bsize: 1 << 20 }), 10 * frsize);
 });

@@ -10,25 +10,17 @@ interface Response {
   readonly error?: { readonly message: string };
 }
 
-/** The types of Node.js 20 lack the global `WebSocket` of the version that runs the tools. */
-interface WebSocketClient extends EventTarget {
-  send(text: string): void;
-  close(): void;
-}
-
-const { WebSocket } = globalThis as unknown as { WebSocket: new (url: string) => WebSocketClient };
-
 const SAMPLE_BYTES = 1024;
 
 export class Inspector {
-  readonly #socket: WebSocketClient;
+  readonly #socket: WebSocket;
   readonly #pending = new Map<number, (response: Response) => void>();
   #lastId = 0;
 
-  private constructor(socket: WebSocketClient) {
+  private constructor(socket: WebSocket) {
     this.#socket = socket;
     socket.addEventListener('message', (event) => {
-      const response = JSON.parse((event as Event & { data: string }).data) as Response;
+      const response = JSON.parse(event.data as string) as Response;
       this.#pending.get(response.id ?? 0)?.(response);
     });
     socket.addEventListener('close', () => {

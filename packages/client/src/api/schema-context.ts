@@ -10,7 +10,7 @@ export function isInsideSchema(): boolean {
   return context.getStore()?.isRunning === true;
 }
 
-/** Before Node 24, the first call slows down all promises of the process, so use it only for asynchronous schemas. */
+/** Only an asynchronous schema needs this, because no other can wait for a call. */
 export function runAsSchema<T>(run: () => T | Promise<T>): T | Promise<T> {
   const state = { isRunning: true };
   const end = (): void => void (state.isRunning = false);

@@ -26,12 +26,12 @@ export const EVENT_LOOP_METRICS: readonly Metric[] = defineMetrics({
     read: ({ info }) => byCause(info.stats.latency.stalls.sinceReset, ({ longestMs }) => longestMs / 1000),
   },
   torc_event_loop_turns_total: {
-    help: 'Turns of the event loop. Requests in the same turn share syncs and messages. Absent before Node.js 20.18 and 22.8.',
-    read: () => (performance.nodeTiming as { uvMetricsInfo?: { loopCount: number } }).uvMetricsInfo?.loopCount ?? [],
+    help: 'Turns of the event loop. Requests in the same turn share syncs and messages.',
+    read: () => performance.nodeTiming.uvMetricsInfo.loopCount,
   },
   torc_heap_allocated_bytes_total: {
-    help: 'Bytes allocated on the JavaScript heap of the main thread. The rate determines how often garbage is collected. Absent if Node.js is too old to report it.',
-    read: () => (getHeapStatistics() as { total_allocated_bytes?: number }).total_allocated_bytes ?? [],
+    help: 'Bytes allocated on the JavaScript heap of the main thread. The rate determines how often garbage is collected.',
+    read: () => getHeapStatistics().total_allocated_bytes,
   },
 });
 

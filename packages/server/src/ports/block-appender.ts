@@ -14,12 +14,6 @@ import { errorCodeOf } from '../process/error-code.ts';
 const BLOCK_BYTES = 4096;
 const WINDOW_BYTES = 1024 * 1024;
 
-/** `ArrayBuffer` with its resizable constructor, which Node 20 supports but the ES2023 type declarations lack. */
-const ResizableBuffer = ArrayBuffer as unknown as new (
-  length: number,
-  options: { maxByteLength: number },
-) => ArrayBuffer;
-
 /**
  * Write buffers of closed files, kept for reuse. These buffers are never shrunk, because V8 treats shrinking an
  * `ArrayBuffer` as detaching it. After a detach, V8 discards all compiled code that uses typed arrays, and adds a check
@@ -107,7 +101,7 @@ export class BlockAlignedLogAppender {
 
 /** Direct writes need aligned memory, and V8 allocates a resizable buffer on page boundaries. */
 function newWindow(): Uint8Array {
-  return new Uint8Array(new ResizableBuffer(WINDOW_BYTES, { maxByteLength: WINDOW_BYTES }), 0, WINDOW_BYTES);
+  return new Uint8Array(new ArrayBuffer(WINDOW_BYTES, { maxByteLength: WINDOW_BYTES }), 0, WINDOW_BYTES);
 }
 
 /** Reopens the file through its descriptor, because it may have been renamed. */

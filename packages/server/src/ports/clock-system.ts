@@ -28,8 +28,6 @@ const SAMPLE_MS = { busy: 50, idle: 1000 };
 /** Interval between the timers that measure pauses, while the process has any. */
 const PAUSE_SAMPLE_MS = 10;
 
-type NewerProcess = typeof process & { threadCpuUsage?(): NodeJS.CpuUsage };
-
 export class SystemClock implements Clock {
   /** Event loop delays, sampled twenty times per second while the process is busy. */
   readonly lags: DurationHistogram = new DurationHistogram();
@@ -76,11 +74,8 @@ export class SystemClock implements Clock {
     return Date.now();
   }
 
-  /** Before Node 22.19, this includes the other threads of the process, except on Linux. */
   cpuMs(): number {
-    const times = 'threadCpuUsage' in process ? undefined : this.#schedulerTimes();
-    if (times !== undefined) return times.runningMs;
-    const { user, system } = (process as NewerProcess).threadCpuUsage?.() ?? process.cpuUsage();
+    const { user, system } = process.threadCpuUsage();
     return (user + system) / 1000;
   }
 

@@ -14,7 +14,7 @@
  * creation or renaming of a file.
  */
 import process from 'node:process';
-import fs, { type StatsFs } from 'node:fs';
+import fs from 'node:fs';
 import { spawnSync } from 'node:child_process';
 import {
   closeSync,
@@ -267,15 +267,15 @@ class FreeSpace {
 
   /** Bytes available to this user, or infinity if the file system reports no size. Throws the errors of `statfs`. */
   bytes(): number {
-    const { blocks, bavail, bsize, frsize }: StatsFs & { frsize?: number } = fs.statfsSync(this.#directory);
+    const { blocks, bavail, bsize, frsize } = fs.statfsSync(this.#directory);
     if (blocks === 0) return Number.POSITIVE_INFINITY;
     this.#fragmentBytes ??= frsize || this.#askStat(bsize) || bsize;
     return bavail * this.#fragmentBytes;
   }
 
   /**
-   * Gets the fragment size (`frsize`) from the `stat` program, because older Node.js versions do not report it. Returns
-   * 0 if it is unknown or not needed.
+   * Gets the fragment size (`frsize`) from the `stat` program, because Node.js 26.0 does not report it. Returns 0 if
+   * it is unknown or not needed.
    */
   #askStat(bsize: number): number {
     if (process.platform !== 'linux' || bsize <= PAGE_BYTES) return 0;

@@ -2,7 +2,6 @@
  * Tunes V8's optimizing compilers. V8 reads these flags each time it compiles a function. They apply to the whole
  * process, so embedded nodes do not set them.
  */
-import process from 'node:process';
 import { setFlagsFromString } from 'node:v8';
 
 /**
@@ -25,8 +24,5 @@ const CALLS_BEFORE_TURBOFAN = 30_000;
 export function tuneV8Compilers(): void {
   setFlagsFromString(`--max-inlined-bytecode-size-cumulative=${ALL_INLINED_BYTES}`);
   setFlagsFromString(`--max-inlined-bytecode-size=${LARGEST_INLINED_BYTES}`);
-  // Node.js enables the mid-tier compiler, Maglev, from version 24 on.
-  if (Number.parseInt(process.versions.node, 10) >= 24) {
-    setFlagsFromString(`--invocation-count-for-turbofan=${CALLS_BEFORE_TURBOFAN}`);
-  }
+  setFlagsFromString(`--invocation-count-for-turbofan=${CALLS_BEFORE_TURBOFAN}`);
 }

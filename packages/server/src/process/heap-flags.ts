@@ -7,8 +7,7 @@
  * 2. The old generation may grow to several times its live size, and its garbage retains off-heap arrays.
  *
  * Unlike heap size limits, these flags can be set after startup, because V8 reads them whenever the heap is about to
- * grow. They apply to the whole process, including workers, so embedded nodes do not set them. Before Node.js
- * 24, starting a worker resets a growth factor of 1, and only the limit of `relaunch.ts` bounds the young generation.
+ * grow. They apply to the whole process, including workers, so embedded nodes do not set them.
  */
 import process from 'node:process';
 import { setFlagsFromString } from 'node:v8';
@@ -58,12 +57,13 @@ export function limitV8HeapGrowth(memoryBytes: number): void {
  * fragment the old generation, which then grows although its live size is constant.
  */
 function keepCollectionsShort(): void {
-  const off = ['parallel-scavenge', 'parallel-compaction', 'parallel-pointer-update'];
-  off.push('concurrent-array-buffer-sweeping');
-  // V8 prints an error for an unknown flag, so these are set only on Node.js 26 and later, which has both.
-  if (Number.parseInt(process.versions.node, 10) >= 26) {
-    off.push('parallel-gc-clearing');
-    setFlagsFromString(`--compaction-max-evacuated-bytes-mb=${MAX_COMPACTED_MIB}`);
-  }
+  setFlagsFromString(`--compaction-max-evacuated-bytes-mb=${MAX_COMPACTED_MIB}`);
+  const off = [
+    'parallel-scavenge',
+    'parallel-compaction',
+    'parallel-pointer-update',
+    'parallel-gc-clearing',
+    'concurrent-array-buffer-sweeping',
+  ];
   for (const flag of off) setFlagsFromString(`--no-${flag}`);
 }

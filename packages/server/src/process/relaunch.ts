@@ -2,7 +2,7 @@
  * Re-executes Node.js with the settings of V8 and glibc that can only be set when it starts.
  *
  * The process keeps its pid and standard streams. It is not re-executed in these cases:
- * - Node.js does not support re-execution (before 22.15, or on Windows).
+ * - It runs on Windows, or under Node's permission model.
  * - The process has inherited other file descriptors, which re-execution would close.
  * - A profiler or debugger is enabled.
  */
@@ -33,8 +33,6 @@ export const MALLOC_LAUNCH_ENV: Readonly<Record<string, string>> = {
   MALLOC_TRIM_THRESHOLD_: String(8 * 1024 * 1024),
 };
 
-type Execve = (file: string, args: readonly string[], env: NodeJS.ProcessEnv) => never;
-
 export interface ProcessLaunchInfo {
   /**
    * The flags that Node.js was started with. The process is not re-executed if they already set V8's semi-space size.
@@ -57,14 +55,13 @@ export function shouldRelaunch({ flags, words, hasChannel }: ProcessLaunchInfo):
  * opening or writing any file.
  */
 export function relaunchWithV8Flags(): void {
-  const { argv, env, execArgv, execPath, platform } = process;
-  const { execve, permission } = process as { execve?: Execve; permission?: unknown };
-  if (execve === undefined || permission !== undefined || platform === 'win32') return;
+  const { argv, env, execArgv, execPath, permission, platform } = process;
+  if (permission !== undefined || platform === 'win32') return;
   const launch = {
     flags: [...execArgv, env['NODE_OPTIONS'] ?? ''],
     words: [...argv, ...Object.values(env)],
     hasChannel: process.send !== undefined,
   };
   const args = [execPath, ...V8_LAUNCH_FLAGS, ...execArgv, ...argv.slice(1)];
-  if (shouldRelaunch(launch)) execve(execPath, args, { ...MALLOC_LAUNCH_ENV, ...env });
+  if (shouldRelaunch(launch)) process.execve?.(execPath, args, { ...MALLOC_LAUNCH_ENV, ...env });
 }

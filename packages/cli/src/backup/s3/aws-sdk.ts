@@ -4,7 +4,6 @@
  * bundled with the SDK (`tools/pack/aws-bundle.ts`), so it may import only types from the rest of Torc.
  */
 import { createHash, getFips } from 'node:crypto';
-import process from 'node:process';
 import { Readable } from 'node:stream';
 import {
   DeleteObjectCommand,
@@ -18,9 +17,6 @@ import { parseKnownFiles } from '@smithy/core/config';
 import { buildQueryString, type HttpRequest as SdkRequest, HttpResponse } from '@smithy/core/protocols';
 import type { BackupTargetFileInfo } from '../target.ts';
 import type { AttemptLimits, HttpReply, HttpRequest, Transport } from './transport.ts';
-
-// The SDK warns that its future versions will drop older Node.js releases. That does not affect the bundled version.
-process.env['AWS_SDK_JS_NODE_VERSION_SUPPORT_WARNING_DISABLED'] = 'true';
 
 /** Overrides `defaults_mode = auto` in a profile, with which every client would query the instance metadata service. */
 const CLIENT_DEFAULTS = { defaultsMode: 'legacy' } as const;

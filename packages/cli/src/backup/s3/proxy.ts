@@ -1,6 +1,6 @@
 /**
  * Reaches an object store through the proxy that HTTP_PROXY, HTTPS_PROXY and NO_PROXY choose, as the AWS CLI does.
- * Node.js 20 has no support for proxies.
+ * Node's own support for proxies has no subnets in NO_PROXY, and needs a scheme in the proxy's URL.
  */
 import http, { type ClientRequest, request as httpRequest } from 'node:http';
 import https, { request as httpsRequest, type RequestOptions } from 'node:https';

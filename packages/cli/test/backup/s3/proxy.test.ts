@@ -77,8 +77,6 @@ test('requests go through HTTP_PROXY, or through one tunnel of HTTPS_PROXY', asy
 
 test("Node.js's own proxy support, which NODE_USE_ENV_PROXY enables, changes no route", async (context) => {
   const url = `http://${LOGIN}${proxy}`;
-  // The types are those of the oldest supported Node.js, which lacks this function.
-  const { setGlobalProxyFromEnv } = http as unknown as { setGlobalProxyFromEnv: (env: object) => () => void };
   const routes: readonly (readonly [string, AwsVariables])[] = [
     [plainUrl, { HTTP_PROXY: url }],
     [plainUrl, { HTTP_PROXY: `https://${LOGIN}${tlsProxy}` }],
@@ -90,7 +88,7 @@ test("Node.js's own proxy support, which NODE_USE_ENV_PROXY enables, changes no 
   for (const [at, [endpoint, variables]] of routes.entries()) {
     await context.test(`route ${at}`, async (route) => {
       const expected = await roundTrip(endpoint, variables);
-      route.after(setGlobalProxyFromEnv({ HTTP_PROXY: url, HTTPS_PROXY: url }));
+      route.after(http.setGlobalProxyFromEnv({ HTTP_PROXY: url, HTTPS_PROXY: url }));
       assert.deepEqual(await roundTrip(endpoint, variables), expected);
     });
   }

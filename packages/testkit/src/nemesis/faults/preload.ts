@@ -38,7 +38,7 @@ function look(): void {
 
 function recordPauses(): void {
   const cpuMs = (): number => {
-    const { user, system } = (process as unknown as { threadCpuUsage(): NodeJS.CpuUsage }).threadCpuUsage();
+    const { user, system } = process.threadCpuUsage();
     return (user + system) / 1000;
   };
   let [lastMs, lastCpuMs] = [performance.now(), cpuMs()];

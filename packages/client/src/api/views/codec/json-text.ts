@@ -10,7 +10,10 @@ import { isContainer, MAX_DEPTH, namesOf, type Path } from './value-tree.ts';
 /** The position and the time of a `Date` in a value. */
 export type FoundDate = readonly [path: Path, timeMs: number];
 
-/** Marks a string that stands for a number, since Node 20 lacks `JSON.rawJSON`. It is random, so no data has it. */
+/**
+ * Marks a string that stands for a number. It is random, so no data has it. Unlike the objects of `JSON.rawJSON`, such
+ * strings are compared by value, which the merge of an update needs.
+ */
 const MARK = `number-${randomUUID()}:`;
 const MARKED_NUMBER = new RegExp(`"${MARK}([^"]+)"`, 'g');
 const TOKEN = /\\.|"|-?\d[\d.eE+-]*/g;
