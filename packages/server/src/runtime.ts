@@ -111,14 +111,10 @@ export class NodeRuntime {
       compressor: new NativeCompressor(),
       executor: new WorkerExecutor({ ...jobs, threads: 1, dedicated, ended: this.jobs.ended }),
     };
-    let fail: (error: Error) => void = () => {};
-    this.failed = new Promise((resolve) => {
-      fail = resolve;
-    });
-    let requestShutdown: () => void = () => {};
-    this.shutdownRequested = new Promise((resolve) => {
-      requestShutdown = resolve;
-    });
+    const { promise: failed, resolve: fail } = Promise.withResolvers<Error>();
+    this.failed = failed;
+    const { promise: shutdownRequested, resolve: requestShutdown } = Promise.withResolvers<void>();
+    this.shutdownRequested = shutdownRequested;
     this.requestShutdown = () => {
       log.emit('shutdown-asked', {});
       requestShutdown();

@@ -52,8 +52,7 @@ export class KeyWait {
     for (let round = 0; ; round += 1) {
       throwIfEnded(this.#calls, this.#signal);
       const nextRoundMs = this.#calls.clock.monotonicMs() + Math.min(MAX_SPACING_MS, 2 ** round - 1);
-      let onChange = (): void => {};
-      const changed = new Promise<void>((resolve) => (onChange = resolve));
+      const { promise: changed, resolve: onChange } = Promise.withResolvers<void>();
       // Tracking starts before the read, so that a change cannot fall between them.
       const tracking = this.#calls.driver.track(this.#key, onChange);
       try {

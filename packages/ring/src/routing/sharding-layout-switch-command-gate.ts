@@ -38,8 +38,7 @@ export class ShardingLayoutSwitchCommandGate {
     if (isSameAttempt) return;
     this.#end();
     if (partitions.attempt === undefined) return;
-    let end: Pause['end'] = () => {};
-    const ended = new Promise<undefined>((resolve) => (end = resolve));
+    const { promise: ended, resolve: end } = Promise.withResolvers<undefined>();
     const maxPauseMs = abandonedAfterMs(partitions.attempt.timeoutMs) + ABORT_MS;
     this.#pause = { ended, end, timer: this.#clock.setTimer(maxPauseMs, () => this.#end()) };
   }

@@ -149,8 +149,7 @@ export class TransactionRing {
   }
 
   #holdRequests(applies: HoldCondition): void {
-    let end = (): void => {};
-    const ended = new Promise<void>((resolve) => (end = resolve));
+    const { promise: ended, resolve: end } = Promise.withResolvers<void>();
     this.#hold?.end();
     this.#hold = { applies, ended, end };
   }

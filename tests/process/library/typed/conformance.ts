@@ -482,7 +482,7 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
   });
 
   it('the timeout and the signal of a call cover its asynchronous schema', async () => {
-    const { promise: resume, resolve } = withResolver();
+    const { promise: resume, resolve } = Promise.withResolvers<void>();
     const schema = z.number().refine(() => resume.then(() => true));
     const [view, hash, list] = [store.json('', { schema }), store.hash('h', { schema }), store.list('l', { schema })];
     await Promise.all([store.put('k', '1'), store.hash('h').put('f', 1), store.list('l').push(1)]);
@@ -548,7 +548,7 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
 
   it('close ends a watch, and fails waiting pops, updates and transactions', async () => {
     const watched = collect(store.watch('k'));
-    const { promise: resume, resolve } = withResolver();
+    const { promise: resume, resolve } = Promise.withResolvers<void>();
     const calls = [
       store.list('l').shift({ waitMs: Infinity }),
       ...[1, 2].map((value) => store.json().update('k', () => resume.then(() => value))),
@@ -560,10 +560,4 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
     await promptly(Promise.all([watched, ...calls]));
     assert.equal(await other.get('k'), undefined);
   });
-}
-
-function withResolver(): { readonly promise: Promise<void>; readonly resolve: () => void } {
-  let resolve = (): void => {};
-  const promise = new Promise<void>((done) => (resolve = done));
-  return { promise, resolve };
 }

@@ -87,10 +87,7 @@ class Durability implements CommitLogBatchListener {
     if (this.#done >= batch) return Promise.resolve();
     const last = this.#waiting.at(-1);
     if (last?.batch === batch) return last.promise;
-    let resolve = (): void => {};
-    const promise = new Promise<void>((settle) => {
-      resolve = settle;
-    });
+    const { promise, resolve } = Promise.withResolvers<void>();
     this.#waiting.push({ batch, promise, resolve });
     return promise;
   }
