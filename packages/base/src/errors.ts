@@ -85,7 +85,10 @@ export function stripNothingWasWrittenClause(message: string): string {
   return message.replaceAll(/[:;,] nothing was (?:written|done)\b/g, '');
 }
 
-/** Unlike `instanceof`, also accepts the errors of another realm. Under Jest, those of Node's own modules are such. */
+/**
+ * Unlike `instanceof`, also accepts the errors of another realm. Under Jest, those of Node's own modules are such.
+ * `Error.isError` would reject the errors that a worker thread reports.
+ */
 export function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
 }
