@@ -13,7 +13,7 @@ function readVarint(...bytes: readonly number[]): number {
   return new ByteReader('a number', Uint8Array.from(bytes)).varint();
 }
 
-test('varint, u53 and f64 values round-trip through ByteWriter and ByteReader', () => {
+test('varint, u53 and f64 values round-trip through ByteWriter and ByteReader', async () => {
   const number = fc.oneof(
     fc.maxSafeNat(),
     fc.nat(300),
@@ -30,7 +30,7 @@ test('varint, u53 and f64 values round-trip through ByteWriter and ByteReader', 
     assert.ok(reader.isDone);
     assert.ok(length === 1 || whole >= 2 ** (7 * (length - 1)), `${whole} has ${length} bytes`);
   });
-  fc.assert(all, { numRuns: 1000 });
+  await fc.assert(all, { numRuns: 1000 });
 });
 
 test('a varint that is not in its shortest form, is unterminated or is too large is rejected', () => {

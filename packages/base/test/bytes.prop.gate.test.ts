@@ -6,9 +6,9 @@ import { copyBytes, copyBetweenDataViews, latin1Text, dataViewOf, matchesBytes, 
 
 const SIDE_BYTES = 70_000;
 
-test('copyBetweenDataViews gives the same result as copyBytes, into shared and unshared memory', () => {
+test('copyBetweenDataViews gives the same result as copyBytes, into shared and unshared memory', async () => {
   const place = fc.nat(40);
-  fc.assert(
+  await fc.assert(
     fc.property(
       fc.oneof(fc.nat(300), fc.integer({ min: 65_500, max: 65_600 })),
       place,

@@ -9,10 +9,10 @@ const matches = (pattern: string, text: string): boolean => {
   return new Glob(Buffer.from(pattern, 'latin1')).matches(bytes, 1, bytes.length - 1);
 };
 
-test('a glob of *, ? and letters matches the same strings as the equivalent regular expression', () => {
+test('a glob of *, ? and letters matches the same strings as the equivalent regular expression', async () => {
   const pattern = fc.stringMatching(/^[ab*?]{0,8}$/);
   const text = fc.stringMatching(/^[ab]{0,10}$/);
-  fc.assert(
+  await fc.assert(
     fc.property(pattern, text, (glob, subject) => {
       const expression = new RegExp(`^${glob.replaceAll('*', '.*').replaceAll('?', '.')}$`);
       assert.equal(matches(glob, subject), expression.test(subject), `${glob} on ${subject}`);

@@ -25,6 +25,6 @@ test('varints next to each power of two match the reference encoding and round-t
   check(Number.MAX_SAFE_INTEGER);
 });
 
-test('random varints match the reference encoding and round-trip', () => {
-  fc.assert(fc.property(fc.oneof(fc.nat(), fc.maxSafeNat()), check), { seed: 1, numRuns: 500 });
+test('random varints match the reference encoding and round-trip', async () => {
+  await fc.assert(fc.property(fc.oneof(fc.nat(), fc.maxSafeNat()), check), { seed: 1, numRuns: 500 });
 });

@@ -26,7 +26,7 @@ const step = fc.record({
   length: fc.oneof(fc.integer({ min: 1, max: 9000 }), fc.constantFrom(1, 32, BLOCK_BYTES, BLOCK_BYTES, 1_100_000)),
 });
 
-test('an append changes no earlier byte, and pads the rest of its block with zeros', (t) => {
+test('an append changes no earlier byte, and pads the rest of its block with zeros', async (t) => {
   const root = mkdtempSync(join(tmpdir(), 'torc-append-'));
   const disk = new FsDisk(root);
   t.after(() => rmSync(root, { recursive: true }));
@@ -47,7 +47,7 @@ test('an append changes no earlier byte, and pads the rest of its block with zer
     assert.ok(found.length >= model.length && found.length < model.length + BLOCK_BYTES);
     assert.ok(found.equals(Buffer.concat([model], found.length)));
   });
-  fc.assert(property, { numRuns: 40 });
+  await fc.assert(property, { numRuns: 40 });
 });
 
 test('a direct append preserves bytes that a buffered write put into the same block', (t) => {

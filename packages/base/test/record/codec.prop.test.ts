@@ -24,8 +24,8 @@ import { anyRecord } from './arbitrary.ts';
 
 const RUNS = { numRuns: 2000 };
 
-test('a record round-trips through its encoding, and equal records have equal bytes', () => {
-  fc.assert(
+test('a record round-trips through its encoding, and equal records have equal bytes', async () => {
+  await fc.assert(
     fc.property(anyRecord, (record) => {
       const bytes = encodeRecord(record);
       assert.equal(bytes.length, encodedRecordBytes(record));
@@ -37,8 +37,8 @@ test('a record round-trips through its encoding, and equal records have equal by
   );
 });
 
-test('decoding a truncated, extended or bit-flipped record never accepts a non-canonical encoding', () => {
-  fc.assert(
+test('decoding a truncated, extended or bit-flipped record never accepts a non-canonical encoding', async () => {
+  await fc.assert(
     fc.property(anyRecord, fc.nat(), (record, pick) => {
       const bytes = encodeRecord(record);
       const flipped = bytes.slice();
@@ -56,8 +56,8 @@ test('decoding a truncated, extended or bit-flipped record never accepts a non-c
   );
 });
 
-test('decoding arbitrary bytes returns a record or throws a CodecError', () => {
-  fc.assert(
+test('decoding arbitrary bytes returns a record or throws a CodecError', async () => {
+  await fc.assert(
     fc.property(fc.uint8Array({ maxLength: 200 }), (bytes) => {
       try {
         decodeRecord(bytes);
@@ -69,8 +69,8 @@ test('decoding arbitrary bytes returns a record or throws a CodecError', () => {
   );
 });
 
-test("the winning version's fields read from the encoded bytes match the decoded record", () => {
-  fc.assert(
+test("the winning version's fields read from the encoded bytes match the decoded record", async () => {
+  await fc.assert(
     fc.property(
       anyRecord,
       fc.integer({ min: 0, max: 8 }),
@@ -94,9 +94,9 @@ test("the winning version's fields read from the encoded bytes match the decoded
   );
 });
 
-test('a blind write encoded directly gives the same bytes as recordAfterWrite and encodeRecord', () => {
+test('a blind write encoded directly gives the same bytes as recordAfterWrite and encodeRecord', async () => {
   const anyOld = fc.option(anyRecord, { nil: undefined });
-  fc.assert(
+  await fc.assert(
     fc.property(
       anyOld,
       fc.integer({ min: 1, max: 4 }),
@@ -155,8 +155,8 @@ test('a blind write skips the fast path if it would grow the version vector past
   assert.equal(vectorLengthAfterBlindWrite(encodeRecord(record), 0, 10, 0), 50);
 });
 
-test('rewriting an expired record as a tombstone gives the same bytes as encoding that tombstone from scratch', () => {
-  fc.assert(
+test('rewriting an expired record as a tombstone gives the same bytes as encoding that tombstone from scratch', async () => {
+  await fc.assert(
     fc.property(anyRecord, ({ vector, siblings }) => {
       const { expiresAtMs: _, ...version } = siblings[0] ?? assert.fail();
       const old = encodeRecord({ vector, siblings: siblings.slice(0, 1) }).slice();

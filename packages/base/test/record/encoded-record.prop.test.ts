@@ -24,9 +24,9 @@ function decoded(bytes: Uint8Array): TorcRecord | undefined {
   }
 }
 
-test('isSingleSiblingRecord accepts an intact or bit-flipped one-version record exactly when decodeRecord does', () => {
+test('isSingleSiblingRecord accepts an intact or bit-flipped one-version record exactly when decodeRecord does', async () => {
   let passed = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(anyRecord, fc.boolean(), fc.nat(), fc.nat(7), (record, isDamaged, place, bit) => {
       const one = { vector: record.vector, siblings: record.siblings.slice(0, 1) };
       const bytes = encodeRecord(one).slice();
@@ -43,7 +43,7 @@ test('isSingleSiblingRecord accepts an intact or bit-flipped one-version record 
   assert.equal(isSingleSiblingRecord(new Uint8Array(31), 0, 31), false);
 });
 
-test('if recordSupersedes says that record A supersedes record B, merging them gives exactly the bytes of A', () => {
+test('if recordSupersedes says that record A supersedes record B, merging them gives exactly the bytes of A', async () => {
   let found = 0;
   const check = (next: TorcRecord, old: TorcRecord): void => {
     const [a, b] = [encodeRecord(next), encodeRecord(old)];
@@ -51,7 +51,7 @@ test('if recordSupersedes says that record A supersedes record B, merging them g
     found += 1;
     assert.deepEqual(encodeRecord(mergeRecords(old, next)), a);
   };
-  fc.assert(
+  await fc.assert(
     fc.property(anyRecord, anyRecord, fc.integer({ min: 1, max: 4 }), fc.nat(40), (old, other, actor, lineageFloor) => {
       check(other, old);
       const next = recordAfterWrite(old, { value: Uint8Array.of(7) }, { actor, stamp: 60 }, { lineageFloor });

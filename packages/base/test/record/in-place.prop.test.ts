@@ -20,10 +20,10 @@ import { recordAfterWrite } from '@torc/base/record/write';
 import * as fc from 'fast-check';
 import { anyRecord } from './arbitrary.ts';
 
-test('overwriting a record in place gives the same bytes as recordAfterWrite and encodeRecord', () => {
+test('overwriting a record in place gives the same bytes as recordAfterWrite and encodeRecord', async () => {
   const anyId = fc.option(fc.uint8Array({ minLength: 1, maxLength: 64 }), { nil: undefined });
   let rewritten = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       anyRecord,
       fc.integer({ min: 1, max: 4 }),
@@ -74,9 +74,9 @@ test('overwriting a record in place gives the same bytes as recordAfterWrite and
   assert.ok(rewritten > 200, `only ${rewritten} of the records could be written over`);
 });
 
-test('writeRecordHeaderForNewKey gives the same bytes as encodeRecord, even in a buffer that is not zeroed', () => {
+test('writeRecordHeaderForNewKey gives the same bytes as encodeRecord, even in a buffer that is not zeroed', async () => {
   const time = fc.integer({ min: 1, max: 2 ** 50 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.integer({ min: 1, max: 2 ** 32 - 1 }), time, time, (actor, stamp, expiresAtMs) => {
       const next = { value: new Uint8Array(0), expiresAtMs };
       const expected = encodeRecord(recordAfterWrite(undefined, next, { actor, stamp }, { lineageFloor: 0 }));

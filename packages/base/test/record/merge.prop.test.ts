@@ -7,15 +7,15 @@ import { anyVector, anyRecord } from './arbitrary.ts';
 
 const RUNS = { numRuns: 2000 };
 
-test('merge is commutative', () => {
-  fc.assert(
+test('merge is commutative', async () => {
+  await fc.assert(
     fc.property(anyRecord, anyRecord, (a, b) => assert.deepEqual(mergeRecords(a, b), mergeRecords(b, a))),
     RUNS,
   );
 });
 
-test('merge is associative', () => {
-  fc.assert(
+test('merge is associative', async () => {
+  await fc.assert(
     fc.property(anyRecord, anyRecord, anyRecord, (a, b, c) => {
       assert.deepEqual(mergeRecords(mergeRecords(a, b), c), mergeRecords(a, mergeRecords(b, c)));
     }),
@@ -23,8 +23,8 @@ test('merge is associative', () => {
   );
 });
 
-test('merge is idempotent, and merging an already included record changes nothing', () => {
-  fc.assert(
+test('merge is idempotent, and merging an already included record changes nothing', async () => {
+  await fc.assert(
     fc.property(anyRecord, anyRecord, (a, b) => {
       assert.deepEqual(mergeRecords(a, structuredClone(a)), a);
       const merged = mergeRecords(a, b);
@@ -34,8 +34,8 @@ test('merge is idempotent, and merging an already included record changes nothin
   );
 });
 
-test('merging two records drops a sibling only if the other record has superseded it', () => {
-  fc.assert(
+test('merging two records drops a sibling only if the other record has superseded it', async () => {
+  await fc.assert(
     fc.property(anyRecord, anyRecord, (a, b) => {
       const name = (s: { dot: { actor: number; stamp: number } }): string => `${s.dot.actor}@${s.dot.stamp}`;
       const [inA, inB] = [new Set(a.siblings.map(name)), new Set(b.siblings.map(name))];
@@ -49,8 +49,8 @@ test('merging two records drops a sibling only if the other record has supersede
   );
 });
 
-test('the union of two version vectors is valid, and covers exactly the writes that either covers', () => {
-  fc.assert(
+test('the union of two version vectors is valid, and covers exactly the writes that either covers', async () => {
+  await fc.assert(
     fc.property(anyVector, anyVector, (a, b) => {
       const union = unionVectors(a, b);
       assert.equal(findVectorInvariantViolation(union), undefined);

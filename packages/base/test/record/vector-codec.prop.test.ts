@@ -25,8 +25,8 @@ function vectorOf(intervals: number): VersionVector {
   return Array.from({ length: intervals }, (_, actor) => ({ actor, since: 1, upto: Number.MAX_SAFE_INTEGER }));
 }
 
-test('a version vector round-trips through its encoding at any buffer offset', () => {
-  fc.assert(
+test('a version vector round-trips through its encoding at any buffer offset', async () => {
+  await fc.assert(
     fc.property(anyVector, fc.nat(5), fc.nat(5), (vector, before, after) => {
       const bytes = encodeVector(vector);
       assert.equal(bytes.length, 1 + vector.length * VERSION_VECTOR_INTERVAL_BYTES);
@@ -39,8 +39,8 @@ test('a version vector round-trips through its encoding at any buffer offset', (
   );
 });
 
-test('a standalone version vector encodes its intervals as a record does', () => {
-  fc.assert(
+test('a standalone version vector encodes its intervals as a record does', async () => {
+  await fc.assert(
     fc.property(anyRecord, (record) => {
       const bytes = encodeVector(record.vector);
       const inRecord = encodeRecord(record).subarray(RECORD_HEADER_BYTES, RECORD_HEADER_BYTES + bytes.length - 1);
@@ -49,9 +49,9 @@ test('a standalone version vector encodes its intervals as a record does', () =>
   );
 });
 
-test('decoding a corrupt version vector never accepts a non-canonical encoding', () => {
+test('decoding a corrupt version vector never accepts a non-canonical encoding', async () => {
   const seen = { read: 0, refused: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(anyVector, fc.nat(), fc.nat(255), fc.boolean(), (vector, pick, byte, isCut) => {
       const whole = encodeVector(vector);
       const changed = isCut ? whole.slice(0, pick % whole.length) : whole;

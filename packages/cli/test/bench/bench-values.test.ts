@@ -8,8 +8,8 @@ const values = new BenchValueGenerator();
 const number = fc.integer({ min: 0, max: 2 ** 31 });
 const size = fc.oneof(fc.integer({ min: MIN_VALUE_BYTES, max: 300 }), fc.integer({ min: 60_000, max: 200_000 }));
 
-test('a benchmark value of any size verifies under its own key, and fails under another key', () => {
-  fc.assert(
+test('a benchmark value of any size verifies under its own key, and fails under another key', async () => {
+  await fc.assert(
     fc.property(number, number, size, (key, write, sizeBytes) => {
       const value = new BenchValueGenerator().make(key, write, sizeBytes);
       assert.equal(value.length, sizeBytes);

@@ -23,19 +23,19 @@ function unquoted(text: string): Buffer {
   );
 }
 
-test('terminal output contains no control characters except newlines and tabs', () => {
-  fc.assert(fc.property(bytes, (value) => !/[\p{Cc}\p{Cf}]/u.test(printableValue(value).replaceAll(/\r?\n|\t/g, ''))));
+test('terminal output contains no control characters except newlines and tabs', async () => {
+  await fc.assert(fc.property(bytes, (value) => !/[\p{Cc}\p{Cf}]/u.test(printableValue(value).replaceAll(/\r?\n|\t/g, ''))));
   assert.equal(printableValue(Buffer.from('two\nlines of grüße')), 'two\nlines of grüße');
   assert.equal(printableValue(Buffer.from('\u001b[31mred')), String.raw`"\x1b[31mred"`);
 });
 
-test('any byte string survives a round trip through quoting and unquoting', () => {
-  fc.assert(fc.property(bytes, (value) => unquoted(quoteBytes(value)).equals(value)));
+test('any byte string survives a round trip through quoting and unquoting', async () => {
+  await fc.assert(fc.property(bytes, (value) => unquoted(quoteBytes(value)).equals(value)));
   assert.equal(quoteBytes(Uint8Array.of(0, 0xff, 0x22, 0x5c, 0x0a)), String.raw`"\x00\xff\"\\\n"`);
 });
 
-test('any bytes survive a round trip through the JSON output', () => {
-  fc.assert(
+test('any bytes survive a round trip through the JSON output', async () => {
+  await fc.assert(
     fc.property(bytes, (value) => {
       const read = JSON.parse(JSON.stringify(toJsonBytes(value))) as string | { hex: string };
       return (typeof read === 'string' ? Buffer.from(read, 'utf8') : Buffer.from(read.hex, 'hex')).equals(value);

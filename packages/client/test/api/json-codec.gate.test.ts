@@ -56,7 +56,7 @@ it('any value is either refused or read back equal', async () => {
     const entries = Object.entries(value).filter(([, item]) => item !== undefined);
     return Object.fromEntries(entries.map(([name, item]) => [name, normalized(item)]));
   };
-  const property = fc.asyncProperty(values, async (value) => {
+  const property = fc.property(values, async (value) => {
     try {
       assert.deepEqual(await plain.decode(await plain.encode(value, 'k'), 'k'), normalized(value));
     } catch (error) {

@@ -61,7 +61,7 @@ test('random noise on an even load moves no leaders', () => {
   }
 });
 
-test('under a steady load, the maximum node load never rises and the leaders stop moving', () => {
+test('under a steady load, the maximum node load never rises and the leaders stop moving', async () => {
   const heats = fc.array(fc.oneof(fc.nat(300), fc.nat(20_000)), { minLength: 1, maxLength: 200, size: 'max' });
   const holds = (count: number, all: readonly number[]): void => {
     const nodes = Array.from({ length: count }, (_, at) => at + 1);
@@ -76,5 +76,5 @@ test('under a steady load, the maximum node load never rises and the leaders sto
     }
     assert.deepEqual(spreadLeaders(nodes, partitions, steering), steering);
   };
-  fc.assert(fc.property(fc.integer({ min: 3, max: 9 }), heats, holds), { seed: 1, numRuns: 200 });
+  await fc.assert(fc.property(fc.integer({ min: 3, max: 9 }), heats, holds), { seed: 1, numRuns: 200 });
 });

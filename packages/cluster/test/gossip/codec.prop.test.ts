@@ -64,14 +64,14 @@ test('the example bytes in the docs match the encoder and the decoder', () => {
   assert.deepEqual(decodeGossip(bytes), EXAMPLE);
 });
 
-test('every gossip message survives an encoding round trip', () => {
-  fc.assert(
+test('every gossip message survives an encoding round trip', async () => {
+  await fc.assert(
     fc.property(message, (sent) => assert.deepEqual(decodeGossip(encodeGossip(sent)), sent)),
     { seed: 1 },
   );
 });
 
-test('decoding a truncated or corrupted gossip message throws no error other than CodecError', () => {
+test('decoding a truncated or corrupted gossip message throws no error other than CodecError', async () => {
   const property = fc.property(message, fc.nat(), fc.nat(255), (sent, at, byte) => {
     const bytes = encodeGossip(sent);
     assert.throws(() => decodeGossip(bytes.subarray(0, at % bytes.length)), CodecError);
@@ -82,7 +82,7 @@ test('decoding a truncated or corrupted gossip message throws no error other tha
       assert.ok(error instanceof CodecError, String(error));
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });
 
 test('the decoder skips status fields added by a later release', () => {

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { heaviestItems, HeavyHitters } from '../../src/heat/heavy-hitters.ts';
 
-test('the sketch has bounded size, never overestimates, and errs by at most total / (capacity + 1)', () => {
+test('the sketch has bounded size, never overestimates, and errs by at most total / (capacity + 1)', async () => {
   const step = fc.tuple(fc.oneof(fc.nat(3), fc.nat(200)), fc.integer({ min: 1, max: 50 }));
   const holds = (capacity: number, stream: readonly (readonly [number, number])[]): void => {
     const sketch = new HeavyHitters(capacity);
@@ -22,7 +22,7 @@ test('the sketch has bounded size, never overestimates, and errs by at most tota
     }
   };
   const streams = fc.array(step, { maxLength: 400, size: 'max' });
-  fc.assert(fc.property(fc.integer({ min: 1, max: 20 }), streams, holds), { seed: 1, numRuns: 200 });
+  await fc.assert(fc.property(fc.integer({ min: 1, max: 20 }), streams, holds), { seed: 1, numRuns: 200 });
 });
 
 test('a key that becomes hot late is found among 100,000 keys that occur once', () => {

@@ -45,8 +45,8 @@ function descend(own: MerkleTree, other: MerkleTree): { leaves: number[]; questi
   return { leaves: descent.leaves, questions };
 }
 
-test('a tree comparison finds exactly the leaves and hash ranges that contain differing keys', () => {
-  fc.assert(
+test('a tree comparison finds exactly the leaves and hash ranges that contain differing keys', async () => {
+  await fc.assert(
     fc.property(entries, fc.constantFrom(0, 8, 14), fc.nat(), (all, bits, drawn) => {
       const index = drawn % 2 ** bits;
       const positionOf = ({ offset }: Entry): number => index * 2 ** (32 - bits) + Math.floor(offset / 2 ** bits);

@@ -32,7 +32,7 @@ function ringOf(places: readonly (readonly [string, string, number])[], replicaC
   return changeReplicas(ring, replicaEditsOf(ring, planReplicas(ring)));
 }
 
-test('repaired voters survive the same failures as up to seven replicas, up to the loss of two hosts', () => {
+test('repaired voters survive the same failures as up to seven replicas, up to the loss of two hosts', async () => {
   const places = fc.array(place, { minLength: 3, maxLength: 12 });
   const property = fc.property(places, fc.integer({ min: 1, max: 7 }), (shape, replicaCount) => {
     const ring = ringOf(shape, replicaCount);
@@ -50,5 +50,5 @@ test('repaired voters survive the same failures as up to seven replicas, up to t
       for (const other of ring.members) check(({ host }) => [one.host, other.host].slice(0, hosts).includes(host));
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });

@@ -17,8 +17,8 @@ const placements = fc
   .array(fc.constantFrom('a', 'b', 'c'), { maxLength: 6 })
   .map((dcs) => ['a', ...dcs].map((dc, node): VotingReplica => ({ node, dc })));
 
-function forAll(check: (replicas: readonly VotingReplica[]) => void): void {
-  fc.assert(fc.property(placements, check), { seed: 1, numRuns: 60 });
+function forAll(check: (replicas: readonly VotingReplica[]) => void): Promise<void> {
+  return fc.assert(fc.property(placements, check), { seed: 1, numRuns: 60 });
 }
 
 function possible(level: Level, replicas: readonly VotingReplica[]): QuorumRequirements {
@@ -38,8 +38,8 @@ function answering(level: Level, replicas: readonly VotingReplica[]): number[][]
   return sets.filter((set) => 2 * set.length > nodes.length && beyond.every((quorum) => isQuorumMet(quorum, set)));
 }
 
-test('a numeric consistency level needs that many replicas but at least a majority, and ALL needs all of them', () => {
-  forAll((replicas) => {
+test('a numeric consistency level needs that many replicas but at least a majority, and ALL needs all of them', async () => {
+  await forAll((replicas) => {
     for (let count = 2; count <= replicas.length; count += 1) {
       const min = Math.min(...answering(count, replicas).map(({ length }) => length));
       assert.equal(min, Math.max(count, Math.floor(replicas.length / 2) + 1));
@@ -49,8 +49,8 @@ test('a numeric consistency level needs that many replicas but at least a majori
   });
 });
 
-test('a local_quorum read overlaps every each_quorum write and same-data-centre local_quorum write', () => {
-  forAll((replicas) => {
+test('a local_quorum read overlaps every each_quorum write and same-data-centre local_quorum write', async () => {
+  await forAll((replicas) => {
     const writes = [...answering('each_quorum', replicas), ...answering('local_quorum', replicas)];
     for (const read of answering('local_quorum', replicas)) {
       for (const write of writes) assert.ok(read.some((node) => write.includes(node)));
@@ -58,8 +58,8 @@ test('a local_quorum read overlaps every each_quorum write and same-data-centre 
   });
 });
 
-test('only the levels `one` and `sloppy` allow a sloppy quorum', () => {
-  forAll((replicas) => {
+test('only the levels `one` and `sloppy` allow a sloppy quorum', async () => {
+  await forAll((replicas) => {
     const sloppy = NAMED_LEVELS.filter((level) => {
       const demand = quorumRequirementsOf(level, replicas, 'a');
       return 'leaderless' in demand && demand.leaderless?.isSloppy === true;

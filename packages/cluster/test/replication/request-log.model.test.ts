@@ -26,7 +26,7 @@ function compare(names: RequestLog, all: readonly Ran[]): void {
   for (const { id, stamp } of all.slice(0, -kept.length)) assert.equal(names.find(id, stamp).was, 'lost');
 }
 
-test('each request keeps its id, log position and reply across trims and catch-ups', () => {
+test('each request keeps its id, log position and reply across trims and catch-ups', async () => {
   const step = fc.record({ reply: fc.uint8Array({ maxLength: 12 }), undone: fc.integer({ min: -60, max: 9 }) });
   const property = fc.property(fc.array(step, { minLength: 60, maxLength: 120 }), (steps) => {
     const names = new RequestLog(0);
@@ -46,5 +46,5 @@ test('each request keeps its id, log position and reply across trims and catch-u
       compare(names, all);
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 40 });
+  await fc.assert(property, { seed: 1, numRuns: 40 });
 });

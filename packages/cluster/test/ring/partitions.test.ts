@@ -9,8 +9,8 @@ import { MAX_PARTITION_BITS, partitionCount } from '../../src/ring/partitions.ts
 const bits = fc.integer({ min: 0, max: MAX_PARTITION_BITS });
 const positions = fc.integer({ min: 0, max: 0xffffffff });
 
-test('partitionOf maps a ring position to the equal-sized range that contains it', () => {
-  fc.assert(
+test('partitionOf maps a ring position to the equal-sized range that contains it', async () => {
+  await fc.assert(
     fc.property(bits, positions, (bits, position) => {
       const partition = partitionOf(position, bits);
       assert.equal(partition, Math.floor(position / 2 ** (32 - bits)));
@@ -19,8 +19,8 @@ test('partitionOf maps a ring position to the equal-sized range that contains it
   );
 });
 
-test('after doubling, every position is in a child of its former partition', () => {
-  fc.assert(
+test('after doubling, every position is in a child of its former partition', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: MAX_PARTITION_BITS - 1 }), positions, (bits, position) => {
       const parent = partitionOf(position, bits);
       assert.equal(partitionOf(position, bits + 1) >>> 1, parent);

@@ -15,8 +15,8 @@ const any64 = fc.oneof(
   fc.bigInt({ min: -(10n ** 16n), max: 10n ** 16n }),
 );
 
-test('every 64-bit integer in canonical form is parsed exactly', () => {
-  fc.assert(
+test('every 64-bit integer in canonical form is parsed exactly', async () => {
+  await fc.assert(
     fc.property(any64, (value) => {
       const parsed = parse(value.toString());
       assert.equal(BigInt(parsed as number | bigint), value);
@@ -25,9 +25,9 @@ test('every 64-bit integer in canonical form is parsed exactly', () => {
   );
 });
 
-test('non-canonical and out-of-range text is rejected', () => {
+test('non-canonical and out-of-range text is rejected', async () => {
   const near = fc.stringMatching(/^[-+ 0-9a-fx.]{0,21}$/);
-  fc.assert(
+  await fc.assert(
     fc.property(near, (text) => {
       const is64 = /^(0|-?[1-9]\d*)$/.test(text) && BigInt(text) <= INT64_MAX && BigInt(text) >= INT64_MIN;
       assert.equal(parse(text) !== undefined, is64, JSON.stringify(text));
@@ -39,8 +39,8 @@ test('non-canonical and out-of-range text is rejected', () => {
   }
 });
 
-test('addition is exact, and returns undefined on overflow', () => {
-  fc.assert(
+test('addition is exact, and returns undefined on overflow', async () => {
+  await fc.assert(
     fc.property(any64, any64, (a, b) => {
       const sum = addInt64(parse(a.toString()) as bigint, parse(b.toString()) as bigint);
       const right = a + b;

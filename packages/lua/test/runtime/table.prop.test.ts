@@ -34,14 +34,14 @@ function assertMatchesMap(steps: readonly (readonly [Value, Value])[]): void {
   assert.equal(model.size, 0);
 }
 
-it('a table matches a reference Map in lookups and traversal, and its length is a valid Lua border', () => {
-  fc.assert(fc.property(writes, assertMatchesMap), { seed: 1, numRuns: 200 });
+it('a table matches a reference Map in lookups and traversal, and its length is a valid Lua border', async () => {
+  await fc.assert(fc.property(writes, assertMatchesMap), { seed: 1, numRuns: 200 });
 });
 
-it('a large table matches a reference Map when some keys are strings of 16 KiB', () => {
+it('a large table matches a reference Map when some keys are strings of 16 KiB', async () => {
   const names = Array.from({ length: 80 }, (_, n) => String(n).padStart(n % 4 === 0 ? LONG_KEY_BYTES : 0, 'k'));
   const write = fc.tuple(fc.constantFrom(...names), fc.constantFrom<Value>(undefined, 7));
-  fc.assert(fc.property(fc.array(write, { minLength: 400, maxLength: 400 }), assertMatchesMap), {
+  await fc.assert(fc.property(fc.array(write, { minLength: 400, maxLength: 400 }), assertMatchesMap), {
     seed: 1,
     numRuns: 5,
   });
@@ -57,7 +57,7 @@ it('strings of 16 KiB never become keys of a Map, in which all strings of that l
   assert.ok(names.every((name) => table.get(name)));
 });
 
-it('the order of a table does not depend on when it is first traversed', () => {
+it('the order of a table does not depend on when it is first traversed', async () => {
   const names = fc.integer({ min: 0, max: 24 }).map((n) => `k${n}`);
   const fields = fc.array(fc.tuple(names, fc.constantFrom<Value>(undefined, 7)), { maxLength: 30, size: 'max' });
   const orderOf = (table: LuaTable): Value[] =>
@@ -71,5 +71,5 @@ it('the order of a table does not depend on when it is first traversed', () => {
     }
     assert.deepEqual(orderOf(late), orderOf(early));
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });

@@ -17,17 +17,17 @@ const count = fc.record({
   count: fc.nat(),
 });
 
-test('a list of messages and subscriber counts survives an encoding round trip', () => {
+test('a list of messages and subscriber counts survives an encoding round trip', async () => {
   const property = fc.property(fc.array(message), fc.array(count), (messages, counts) => {
     const writer = new ByteWriter();
     for (const one of messages) writeMessage(writer, one);
     for (const one of counts) writeSubscriberCount(writer, one);
     assert.deepEqual(readMessagesAndSubscriberCounts(writer.written), structuredClone({ messages, counts }));
   });
-  fc.assert(property, OPTIONS);
+  await fc.assert(property, OPTIONS);
 });
 
-test('a truncated message and an unknown type are rejected', () => {
+test('a truncated message and an unknown type are rejected', async () => {
   const property = fc.property(message, fc.nat(), (one, cut) => {
     const writer = new ByteWriter();
     writeMessage(writer, one);
@@ -36,6 +36,6 @@ test('a truncated message and an unknown type are rejected', () => {
       CodecError,
     );
   });
-  fc.assert(property, OPTIONS);
+  await fc.assert(property, OPTIONS);
   assert.throws(() => readMessagesAndSubscriberCounts(Uint8Array.of(5, 0, 0)), /unknown item type 5/);
 });

@@ -14,8 +14,8 @@ import {
 
 const position = fc.oneof(fc.integer({ min: 0, max: 0xffffffff }), fc.constantFrom(0, 1, 0xfffffffe, 0xffffffff));
 
-test("a key's scan cursor is a safe integer, and cursors are ordered by the keys' ring positions", () => {
-  fc.assert(
+test("a key's scan cursor is a safe integer, and cursors are ordered by the keys' ring positions", async () => {
+  await fc.assert(
     fc.property(position, fc.uint8Array(), (at, bytes) => {
       const key = new EngineKey().pointAt(0, bytes, 0, bytes.length);
       key.position = at;
@@ -30,8 +30,8 @@ test("a key's scan cursor is a safe integer, and cursors are ordered by the keys
   assert.equal(firstCursorAtRingPosition(2 ** 32), END_CURSOR);
 });
 
-test('the last ring position of a partition is computed from any position inside it', () => {
-  fc.assert(
+test('the last ring position of a partition is computed from any position inside it', async () => {
+  await fc.assert(
     fc.property(position, fc.integer({ min: 0, max: 14 }), (at, bits) => {
       const last = lastRingPositionInPartition(at, bits);
       assert.ok(last >= at);

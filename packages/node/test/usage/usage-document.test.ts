@@ -55,8 +55,8 @@ const VERSION_1 = `torc uses 1
 sum c353b3e9
 `;
 
-test('merging usage entries in any order gives the same document, which survives a round trip', () => {
-  fc.assert(
+test('merging usage entries in any order gives the same document, which survives a round trip', async () => {
+  await fc.assert(
     fc.property(entries, entries, entries, (a, b, c) => {
       const left = encodeMultiSlotUsageEntries(
         mergeMultiSlotUsageEntries([...mergeMultiSlotUsageEntries([...a, ...b]), ...c]),

@@ -81,15 +81,15 @@ function plain(message: object): unknown {
   );
 }
 
-test('forwarded commands and results survive an encoding round trip', () => {
-  fc.assert(
+test('forwarded commands and results survive an encoding round trip', async () => {
+  await fc.assert(
     fc.property(number, number, commands, (bootId, sentMs, list) => {
       const message = { type: 'commands', bootId, sentMs, commands: list } as const;
       assert.deepEqual(plain(decodeCommandMessage(encodeCommands(message))), plain(message));
     }),
     { seed: 1, numRuns: 300 },
   );
-  fc.assert(
+  await fc.assert(
     fc.property(number, results, (nowMs, list) => {
       const message = { type: 'results', nowMs, results: list } as const;
       assert.deepEqual(plain(decodeCommandMessage(encodeResults(message))), plain(message));
@@ -98,15 +98,15 @@ test('forwarded commands and results survive an encoding round trip', () => {
   );
 });
 
-test('decoding rejects a pipelined command whose predecessor is not in the same message', () => {
-  const [first] = fc.sample(commands, { seed: 3, numRuns: 4 }).flat();
+test('decoding rejects a pipelined command whose predecessor is not in the same message', async () => {
+  const [first] = (await fc.sample(commands, { seed: 3, numRuns: 4 })).flat();
   const list = [{ ...(first ?? assert.fail()), gap: 1 }];
   const encoded = encodeCommands({ type: 'commands', bootId: 3, sentMs: 4, commands: list });
   assert.throws(() => decodeCommandMessage(encoded), /not in the message/);
 });
 
-test('decoding rejects truncated input, trailing bytes, an unknown version and an impossible count', () => {
-  const some = fc.sample(commands, { seed: 3, numRuns: 4 }).flat();
+test('decoding rejects truncated input, trailing bytes, an unknown version and an impossible count', async () => {
+  const some = (await fc.sample(commands, { seed: 3, numRuns: 4 })).flat();
   const whole = encodeCommands({ type: 'commands', bootId: 3, sentMs: 4, commands: some });
   for (let length = 0; length < whole.length; length += 1) {
     assert.throws(() => decodeCommandMessage(whole.slice(0, length)), CodecError, `${length} bytes`);

@@ -4,7 +4,7 @@ import { test } from 'node:test';
 import * as fc from 'fast-check';
 import { IncreasingIntegerKeyMap } from '../../src/routing/increasing-integer-key-map.ts';
 
-test('the map behaves like a built-in Map for increasing keys with gaps, and removals in any order', () => {
+test('the map behaves like a built-in Map for increasing keys with gaps, and removals in any order', async () => {
   const step = fc.tuple(fc.constantFrom(0, 0, 0, 0, 1, 1, 400, 1500), fc.nat(2));
   const property = fc.property(fc.array(step, { minLength: 50, maxLength: 100 }), (steps) => {
     const [map, model] = [new IncreasingIntegerKeyMap<string>(), new Map<number, string>()];
@@ -24,5 +24,5 @@ test('the map behaves like a built-in Map for increasing keys with gaps, and rem
       assert.deepEqual([map.size, listed], [model.size, [...model]]);
     }
   });
-  fc.assert(property, { seed: 1, numRuns: 50 });
+  await fc.assert(property, { seed: 1, numRuns: 50 });
 });

@@ -8,8 +8,8 @@ import { KeyPage } from '../../src/scan/key-page.ts';
 /** Cursors often come from a small range, so that several keys share one. */
 const cursors = fc.array(fc.oneof(fc.nat(30), fc.nat()), { maxLength: 200, size: 'max' });
 
-test('a scan page omits no key, and exceeds its size limits only if all its keys share one page boundary', () => {
-  fc.assert(
+test('a scan page omits no key, and exceeds its size limits only if all its keys share one page boundary', async () => {
+  await fc.assert(
     fc.property(cursors, fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 400 }), (all, keys, bytes) => {
       const entries = all.map((cursor, n) => ({ cursor, key: Buffer.from(`key ${n}`) }));
       for (let from = 0; from < END_CURSOR; ) {

@@ -50,9 +50,9 @@ function needs(command: string, first?: string): RequiredPermissions {
   };
 }
 
-test('formatting a user as rules and parsing them gives the same user', () => {
+test('formatting a user as rules and parsing them gives the same user', async () => {
   const change = fc.array(fc.oneof(fc.constantFrom(...WORDS), oddWord), { maxLength: 3 });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(change, { maxLength: 20, size: 'max' }), (changes) => {
       const user = changes.reduce(tolerant, NEW_USER_DEFAULTS);
       assert.deepEqual(applyRules(NEW_USER_DEFAULTS, userRules(user).split(' '), lenient), user);
@@ -62,9 +62,9 @@ test('formatting a user as rules and parsing them gives the same user', () => {
   );
 });
 
-test('removing the ACL rules that later rules override changes no permission', () => {
+test('removing the ACL rules that later rules override changes no permission', async () => {
   const asked = [needs('get'), needs('set'), needs('config|get'), needs('config|set'), needs('select', '1')];
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(fc.constantFrom(...COMMAND_RULES, '+select|1'), { maxLength: 12 }), (rules) => {
       const whole = new CompiledAclRights(
         { ...NEW_USER_DEFAULTS, root: { ...NEW_USER_DEFAULTS.root, commands: ['-@all', ...rules] } },

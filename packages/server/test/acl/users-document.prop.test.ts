@@ -20,8 +20,8 @@ const document = fc
 const source = fc.constantFrom<UserChangeSource>(new Map(), 'minority', 'settings');
 const RUNS = { numRuns: 500, seed: 1 };
 
-test('merging the user lists of nodes is commutative, associative and idempotent', () => {
-  fc.assert(
+test('merging the user lists of nodes is commutative, associative and idempotent', async () => {
+  await fc.assert(
     fc.property(document, document, document, (a, b, c) => {
       assert.equal(serializeUsersDocument(mergeUsers(a, b)), serializeUsersDocument(mergeUsers(b, a)));
       assert.equal(
@@ -35,8 +35,8 @@ test('merging the user lists of nodes is commutative, associative and idempotent
   );
 });
 
-test('a changed user wins a merge with its previous version, whatever the wall clock says', () => {
-  fc.assert(
+test('a changed user wins a merge with its previous version, whatever the wall clock says', async () => {
+  await fc.assert(
     fc.property(document, name, rules, source, fc.nat(5), (before, who, now, from, wallMs) => {
       const after = withUserChanges(before, new Map([[who, now]]), from, wallMs);
       assert.equal(mergeUsers(before, after).get(who)?.rules, now);
@@ -45,8 +45,8 @@ test('a changed user wins a merge with its previous version, whatever the wall c
   );
 });
 
-test('a document survives a round trip as text, and altered text parses exactly or is rejected', () => {
-  fc.assert(
+test('a document survives a round trip as text, and altered text parses exactly or is rejected', async () => {
+  await fc.assert(
     fc.property(document, fc.nat(), fc.constantFrom('', ' ', '\n', '0', 'x'), (written, place, put) => {
       const text = serializeUsersDocument(written);
       assert.equal(serializeUsersDocument(parseUsersDocument(text)), text);

@@ -111,8 +111,8 @@ describe('command lookup', () => {
     }
   });
 
-  test('agrees with a linear search for random bytes', () => {
-    fc.assert(
+  test('agrees with a linear search for random bytes', async () => {
+    await fc.assert(
       fc.property(fc.uint8Array({ maxLength: 12 }), (bytes) => {
         const name = Buffer.from(bytes).toString('latin1');
         assert.equal(COMMANDS.find(bytes, 0, bytes.length)?.name, named(COMMANDS, name));

@@ -13,7 +13,7 @@ const argument = fc.oneof(
 );
 const commands = fc.array(fc.array(argument, { minLength: 1, maxLength: 4 }), { maxLength: 4 });
 
-test('any JSON array of commands parses to its arguments, with or without white space', () => {
+test('any JSON array of commands parses to its arguments, with or without white space', async () => {
   const property = fc.property(commands, fc.constantFrom('', '\t'), (sent, indent) => {
     const parsed = parseCommands(Buffer.from(JSON.stringify(sent, undefined, indent)));
     assert.deepEqual(
@@ -21,10 +21,10 @@ test('any JSON array of commands parses to its arguments, with or without white 
       sent.map((args) => args.map(String)),
     );
   });
-  fc.assert(property, { seed: 38, numRuns: 200 });
+  await fc.assert(property, { seed: 38, numRuns: 200 });
 });
 
-test('a damaged body is rejected with an HttpError unless it is still valid JSON', () => {
+test('a damaged body is rejected with an HttpError unless it is still valid JSON', async () => {
   const property = fc.property(
     commands,
     fc.nat(),
@@ -45,7 +45,7 @@ test('a damaged body is rejected with an HttpError unless it is still valid JSON
       );
     },
   );
-  fc.assert(property, { seed: 38, numRuns: 500 });
+  await fc.assert(property, { seed: 38, numRuns: 500 });
 });
 
 test('a number keeps all its digits', () => {

@@ -68,7 +68,7 @@ const ENDS_WITHOUT_THE_THIRD: Step[] = [
 ];
 
 describe('bootstrapping and joining a cluster', () => {
-  test('two nodes form one cluster if exactly one bootstraps, and none if both or neither do', () => {
+  test('two nodes form one cluster if exactly one bootstraps, and none if both or neither do', async () => {
     const pairs: readonly (readonly [lists: number, plans: readonly NodePlan[]])[] = [
       [
         1,
@@ -93,7 +93,7 @@ describe('bootstrapping and joining a cluster', () => {
         ],
       ],
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(fc.constantFrom(...pairs), steps, ([count, plans], drawn) => {
         const world = new BootstrapSimulation(plans);
         const plan = drawn.map(([what, value]): Step => [what, what === 'pass' ? value : value % 2]);
@@ -105,8 +105,8 @@ describe('bootstrapping and joining a cluster', () => {
     );
   });
 
-  test('under any order of events, nodes never store different member lists, and all get one in the end', () => {
-    fc.assert(
+  test('under any order of events, nodes never store different member lists, and all get one in the end', async () => {
+    await fc.assert(
       fc.property(steps, (plan) => {
         const world = new BootstrapSimulation(FIVE);
         run(world, plan, () => assert.ok(lists(world).length <= 1));
@@ -136,8 +136,8 @@ describe('bootstrapping and joining a cluster', () => {
     );
   });
 
-  test('a cluster bootstrapped for three nodes admits three of five, and rejects the other two', () => {
-    fc.assert(
+  test('a cluster bootstrapped for three nodes admits three of five, and rejects the other two', async () => {
+    await fc.assert(
       fc.property(steps, (plan) => {
         const world = new BootstrapSimulation(
           FIVE.map((node) => (node.expect === undefined ? node : { ...node, expect: 3 })),
@@ -182,7 +182,7 @@ describe('bootstrapping and joining a cluster', () => {
     assert.match(world.nodes[1]?.refusal?.message ?? '', /n2 is registered as n2=127\.0\.0\.1:17002/);
   });
 
-  test('two clusters that are bootstrapped side by side stay separate', () => {
+  test('two clusters that are bootstrapped side by side stay separate', async () => {
     const plans = [
       { name: 'a1', expect: 3 },
       { name: 'b1', expect: 3 },
@@ -191,7 +191,7 @@ describe('bootstrapping and joining a cluster', () => {
       { name: 'n3', join: 2 },
       { name: 'n4', join: 3 },
     ];
-    fc.assert(
+    await fc.assert(
       fc.property(steps, (plan) => {
         const world = new BootstrapSimulation(plans);
         run(world, plan, () => assert.ok(lists(world).length <= 2));

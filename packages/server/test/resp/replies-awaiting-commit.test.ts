@@ -197,9 +197,9 @@ test('after a failed commit, wasRead() tells for each discarded reply whether it
   for (let n = 50; n < 100; n += 1) assert.equal(held.wasRead(100 - n), isRead(n), `reply ${n}`);
 });
 
-test('under random commits and failures, replies stay in order, and follow their commit or become errors', () => {
+test('under random commits and failures, replies stay in order, and follow their commit or become errors', async () => {
   const seen: Seen = { freed: 0, refused: 0, refusedBehindOthers: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 1, maxLength: 60, size: 'max' }), (steps) => {
       const run = new Run(seen);
       for (const each of steps) run.perform(each);

@@ -82,8 +82,8 @@ function run(disk: SimDisk, model: DiskModel, files: Map<string, DiskFile>, each
   }
 }
 
-test('synced data, file sizes and names survive every crash, and no unwritten data appears', () => {
-  fc.assert(
+test('synced data, file sizes and names survive every crash, and no unwritten data appears', async () => {
+  await fc.assert(
     fc.property(
       fc.array(step, { minLength: 5, maxLength: 40 }),
       fc.nat(),

@@ -83,8 +83,8 @@ class Run {
   }
 }
 
-test('under random operations the cache stays within its limit and never returns a stale or changed block', () => {
-  fc.assert(
+test('under random operations the cache stays within its limit and never returns a stale or changed block', async () => {
+  await fc.assert(
     fc.property(steps, (script) => {
       const run = new Run();
       for (const step of script) {

@@ -44,14 +44,14 @@ test('halving the limit of a slab-backed cache keeps more than a third of its bl
   assert.ok(cache.count > count / 3, `${cache.count} of ${count}`);
 });
 
-test('under random operations the cache never returns a wrong block and accounts for all its buffers', () => {
+test('under random operations the cache never returns a wrong block and accounts for all its buffers', async () => {
   const step = fc.record({
     kind: fc.constantFrom('put', 'put', 'put', 'turn', 'drop', 'resize'),
     table: fc.nat(2),
     from: fc.nat(OFFSETS - 1),
     count: fc.nat(1500),
   });
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(step, { minLength: 10, maxLength: 20 }), (script) => {
       const cache = new BlockCache(LIMIT, { poison: true });
       let read: (readonly [Uint8Array | undefined, Uint8Array])[] = [];

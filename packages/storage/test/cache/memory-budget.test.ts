@@ -68,9 +68,9 @@ test('small fluctuations in pinned (non-evictable) memory resize the caches at m
   assert.ok(block.resizes <= 2, `${block.resizes} resizes`);
 });
 
-test('memtables, pinned memory and caches fit the memory budget, unless the caches are at their minimum size', () => {
+test('memtables, pinned memory and caches fit the memory budget, unless the caches are at their minimum size', async () => {
   const size = fc.nat(300 * MIB);
-  fc.assert(
+  await fc.assert(
     fc.property(size, size, fc.array(fc.tuple(fc.boolean(), size), { maxLength: 30 }), (total, share, changes) => {
       const { block, record, budget } = make(total, share);
       let pinned = 0;

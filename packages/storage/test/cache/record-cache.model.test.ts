@@ -71,8 +71,8 @@ class Run {
 }
 
 for (const [which, hashing] of hashings.entries()) {
-  test(`random operations never return a stale record or exceed the limit (hash function ${which})`, () => {
-    fc.assert(
+  test(`random operations never return a stale record or exceed the limit (hash function ${which})`, async () => {
+    await fc.assert(
       fc.property(steps, (script) => {
         const run = new Run(hashing);
         for (const step of script) {

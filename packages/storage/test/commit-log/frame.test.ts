@@ -61,8 +61,8 @@ function seal(drawn: Drawn): { bytes: Uint8Array; end: number } {
   return { bytes, end };
 }
 
-test('a file header round-trips through its encoding', () => {
-  fc.assert(
+test('a file header round-trips through its encoding', async () => {
+  await fc.assert(
     fc.property(headers, (header) => {
       const bytes = new Uint8Array(FILE_HEADER_BYTES);
       const seed = encodeFileHeader(header, bytes);
@@ -87,8 +87,8 @@ test('a file header with a flipped bit, truncated, or of another file kind is re
   assert.equal(typeof decodeFileHeader(bytes, 'checkpoint'), 'string');
 });
 
-test('a frame round-trips, and is zero-padded to a multiple of eight bytes', () => {
-  fc.assert(
+test('a frame round-trips, and is zero-padded to a multiple of eight bytes', async () => {
+  await fc.assert(
     fc.property(frames, (drawn) => {
       const { bytes, end } = seal(drawn);
       const { payload, start, type, batch, entries, synced, seed } = drawn;
@@ -121,8 +121,8 @@ test('a frame with any flipped bit, including in its padding, is rejected', () =
   }
 });
 
-test('a frame is rejected if it is truncated or read with the checksum seed of another file', () => {
-  fc.assert(
+test('a frame is rejected if it is truncated or read with the checksum seed of another file', async () => {
+  await fc.assert(
     fc.property(frames, u32, fc.nat(), (drawn, otherSeed, cut) => {
       const { bytes, end } = seal(drawn);
       if (otherSeed !== drawn.seed) assert.equal(readFrame(bytes, drawn.start, end, otherSeed), undefined);

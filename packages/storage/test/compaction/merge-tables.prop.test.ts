@@ -61,9 +61,9 @@ function drive(merge: TableMerge, input: MergeCursor, stepBytes: number): void {
 }
 
 /** Runs random merges, and throws if a result differs from the model. */
-function agree(numRuns: number, delaysFrom: (numbers: number[]) => DiskMissSchedule): void {
+function agree(numRuns: number, delaysFrom: (numbers: number[]) => DiskMissSchedule): Promise<void> {
   const anyStepBytes = fc.constantFrom(0, 1, 100, 1000, Infinity);
-  fc.assert(
+  return fc.assert(
     fc.property(anySources, anyRule, anyDiskMisses, anyStepBytes, (sources, rule, numbers, stepBytes) => {
       const delays = delaysFrom(numbers);
       const input = new MergeCursor(sources.map((entries) => new FlakyCursor(entries, delays)));

@@ -36,7 +36,7 @@ const blocks = fc
     Uint8Array.from(runs.flatMap(([bytes, times]) => Array.from({ length: times }, () => [...bytes]).flat())),
   );
 
-test('valid, corrupted and truncated blocks decode the same as with a reference decoder', () => {
+test('valid, corrupted and truncated blocks decode the same as with a reference decoder', async () => {
   const changes = fc.array(fc.tuple(fc.nat(), fc.nat(255)), { maxLength: 2 });
   const property = fc.property(blocks, changes, fc.constantFrom(0, 0, 0, 1, 2, 7), (block, changed, cut) => {
     const whole = compressLz4Block(block);
@@ -47,7 +47,7 @@ test('valid, corrupted and truncated blocks decode the same as with a reference 
     assert.equal(decodeSmallBlock(input, output), expected?.length === block.length);
     if (expected?.length === block.length) assert.deepEqual(output, expected);
   });
-  fc.assert(property, { numRuns: 500 });
+  await fc.assert(property, { numRuns: 500 });
 });
 
 test('blocks near the size limit of the fast path round-trip', () => {

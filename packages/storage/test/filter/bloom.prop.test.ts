@@ -22,8 +22,8 @@ function hashOfKey(n: number): number {
   return keyHash(0, RAW, 0, RAW.length, 11, 22);
 }
 
-test('a Bloom filter has no false negatives for any hashes and bits per key', () => {
-  fc.assert(
+test('a Bloom filter has no false negatives for any hashes and bits per key', async () => {
+  await fc.assert(
     fc.property(
       fc.array(fc.nat(0xffffffff), { minLength: 1, maxLength: 300 }),
       fc.double({ min: 0.1, max: 60, noNaN: true }),

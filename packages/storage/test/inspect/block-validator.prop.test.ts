@@ -43,8 +43,8 @@ function walk(block: Uint8Array): { problem: string | undefined; keys: Uint8Arra
   return { problem, keys: found };
 }
 
-test('a block from the builder passes validation and yields its keys in order', () => {
-  fc.assert(
+test('a block from the builder passes validation and yields its keys in order', async () => {
+  await fc.assert(
     fc.property(keys, (rising) => {
       assert.deepEqual(walk(build(rising)), { problem: undefined, keys: rising });
     }),
@@ -52,8 +52,8 @@ test('a block from the builder passes validation and yields its keys in order', 
   );
 });
 
-test('block validation never accepts a corrupted block whose keys are out of order', () => {
-  fc.assert(
+test('block validation never accepts a corrupted block whose keys are out of order', async () => {
+  await fc.assert(
     fc.property(keys, fc.nat(), fc.nat(255), (rising, at, value) => {
       const block = build(rising);
       block[at % block.length] = value;

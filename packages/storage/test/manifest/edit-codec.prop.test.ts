@@ -15,8 +15,8 @@ function encode(edit: VersionEdit): { bytes: Uint8Array; items: number } {
   return { bytes: writer.bytes.slice(0, writer.end), items };
 }
 
-test('an edit round-trips through its encoding', () => {
-  fc.assert(
+test('an edit round-trips through its encoding', async () => {
+  await fc.assert(
     fc.property(edits, (edit) => {
       const { bytes, items } = encode(edit);
       assert.deepEqual(readEdit(bytes, 0, bytes.length, items), { edit });
@@ -25,10 +25,10 @@ test('an edit round-trips through its encoding', () => {
   );
 });
 
-test('the manifest state and the hash seed round-trip through an encoded snapshot', () => {
+test('the manifest state and the hash seed round-trip through an encoded snapshot', async () => {
   const secret = fc.integer();
   const tables = fc.uniqueArray(anyManifestTable(fc.nat(500)), { maxLength: 6, selector: ({ meta }) => meta.number });
-  fc.assert(
+  await fc.assert(
     fc.property(secret, secret, tables, pairs, pairs, (hashKey0, hashKey1, put, state, counts) => {
       const empty = emptyManifestContents({ hashKey0, hashKey1 });
       const contents = applyEdit(empty, { put, state, counts, logFloor: 7, nextTable: 600 });
@@ -54,9 +54,9 @@ test('an edit that is truncated or has a wrong item count is rejected', () => {
   }
 });
 
-test('arbitrary bytes either decode as an edit or throw a CodecError', () => {
+test('arbitrary bytes either decode as an edit or throw a CodecError', async () => {
   const tagged = fc.tuple(fc.integer({ min: 1, max: 9 }), fc.uint8Array({ maxLength: 60 }));
-  fc.assert(
+  await fc.assert(
     fc.property(tagged, fc.nat(5), ([tag, rest], items) => {
       const bytes = Uint8Array.of(tag, ...rest);
       try {
@@ -100,8 +100,8 @@ test('decoding a manifest edit fails if a length field exceeds the remaining byt
   assert.throws(() => readEdit(writer.bytes, 0, writer.end, 1), CodecError);
 });
 
-test('safe integers round-trip, and non-canonical or oversized encodings are rejected', () => {
-  fc.assert(
+test('safe integers round-trip, and non-canonical or oversized encodings are rejected', async () => {
+  await fc.assert(
     fc.property(fc.maxSafeInteger(), (value) => {
       const writer = new ByteWriter();
       const edit = { countChanges: new Map([[1, value]]) };

@@ -45,8 +45,8 @@ function check(table: MemtableHashTable, model: ReadonlyMap<number, number>): vo
   );
 }
 
-test('after random inserts, replacements and removals, the memtable hash table matches a Map', () => {
-  fc.assert(
+test('after random inserts, replacements and removals, the memtable hash table matches a Map', async () => {
+  await fc.assert(
     fc.property(steps, (script) => {
       const table = new MemtableHashTable();
       const model = new Map<number, number>();

@@ -45,8 +45,8 @@ for (const [name, delaysFrom] of [
   ['when some calls need a disk read', cyclicDiskMisses],
   ['when every call needs a disk read', () => ALWAYS_NEEDS_DISK],
 ] as const) {
-  test(`a bounded cursor returns its key range minus the excluded ranges, ${name}`, () => {
-    fc.assert(
+  test(`a bounded cursor returns its key range minus the excluded ranges, ${name}`, async () => {
+    await fc.assert(
       fc.property(
         anyEntries,
         anyRange,

@@ -18,8 +18,8 @@ import { anyDiskMisses, anyEntries, anyCursorCalls, KEYS, mergeModel, checkCurso
 const anySources = fc.array(anyEntries, { maxLength: 6 });
 
 /** Runs generated programs against the model. Throws when they do not agree. */
-function agree(numRuns: number, delaysFrom: (numbers: number[]) => DiskMissSchedule): void {
-  fc.assert(
+function agree(numRuns: number, delaysFrom: (numbers: number[]) => DiskMissSchedule): Promise<void> {
+  return fc.assert(
     fc.property(anySources, anyDiskMisses, anyCursorCalls, (sources, numbers, program) => {
       const delays = delaysFrom(numbers);
       const cursors = sources.map((entries) => new FlakyCursor(entries, delays));

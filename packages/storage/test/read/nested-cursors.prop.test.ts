@@ -48,9 +48,9 @@ for (const [name, delaysFrom] of [
   ['when some calls need a disk read', cyclicDiskMisses],
   ['when every call needs a disk read', () => ALWAYS_NEEDS_DISK],
 ] as const) {
-  test(`a range-limited merge cursor over sorted runs with deleted ranges matches a reference model, ${name}`, () => {
+  test(`a range-limited merge cursor over sorted runs with deleted ranges matches a reference model, ${name}`, async () => {
     const anySources = fc.array(anyEntries, { maxLength: 4 });
-    fc.assert(
+    await fc.assert(
       fc.property(anySources, anyDiskMisses, anyCursorCalls, (sources, numbers, program) => {
         const runs = sources.map((entries) => runOf(entries, delaysFrom(numbers)));
         const merged = new MergeCursor(runs.map(({ tables }) => new SortedRunCursor(tables)));

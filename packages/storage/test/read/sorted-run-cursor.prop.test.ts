@@ -45,8 +45,8 @@ for (const [name, delaysFrom] of [
   ['when some calls need a disk read', cyclicDiskMisses],
   ['when every call needs a disk read', () => ALWAYS_NEEDS_DISK],
 ] as const) {
-  test(`a run cursor returns the entries of its tables as one sequence, ${name}`, () => {
-    fc.assert(
+  test(`a run cursor returns the entries of its tables as one sequence, ${name}`, async () => {
+    await fc.assert(
       fc.property(anyEntries, anyShape, anyDiskMisses, anyCursorCalls, (entries, shape, numbers, program) => {
         const expected = entries.filter((_, at) => !shape.hidden.includes(at));
         checkCursorCalls(new SortedRunCursor(tablesOf(entries, shape, delaysFrom(numbers))), expected, program);

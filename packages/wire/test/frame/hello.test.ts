@@ -29,8 +29,8 @@ const PLAIN: Hello = {
   identity: { clusterId: 'c', node: 'n', boot: 1, formatNumber: 1, features: ['x'] },
 };
 
-test('a handshake round-trips through its encoding', () => {
-  fc.assert(
+test('a handshake round-trips through its encoding', async () => {
+  await fc.assert(
     fc.property(HELLOS, (hello) => {
       const bytes = encodeHello(hello);
       assert.ok(bytes.length <= FRAME_LIMITS.helloBytes);

@@ -9,8 +9,8 @@ import { byteFieldsOf } from './byte-fields.ts';
 import { encodeMessage } from './encode.ts';
 
 for (const [kind, messages] of Object.entries(MESSAGES)) {
-  test(`message "${kind}" round-trips, and re-encodes to the same bytes`, () => {
-    fc.assert(
+  test(`message "${kind}" round-trips, and re-encodes to the same bytes`, async () => {
+    await fc.assert(
       fc.property(messages, (message) => {
         const bytes = encodeMessage(message);
         assert.equal(bytes.length, encodedMessageBytes(message));
@@ -24,8 +24,8 @@ for (const [kind, messages] of Object.entries(MESSAGES)) {
   });
 }
 
-test('encoding a message leaves the rest of the buffer untouched, and decoding copies no bytes', () => {
-  fc.assert(
+test('encoding a message leaves the rest of the buffer untouched, and decoding copies no bytes', async () => {
+  await fc.assert(
     fc.property(anyMessage, fc.nat(9), fc.nat(9), (message, before, after) => {
       const length = encodedMessageBytes(message);
       const bytes = new Uint8Array(before + length + after).fill(0xee);
@@ -44,8 +44,8 @@ test('encoding a message leaves the rest of the buffer untouched, and decoding c
   );
 });
 
-test('different messages have different encodings', () => {
-  fc.assert(
+test('different messages have different encodings', async () => {
+  await fc.assert(
     fc.property(anyMessage, anyMessage, (one, other) => {
       assert.equal(sameBytes(encodeMessage(one), encodeMessage(other)), isSame(one, other));
     }),

@@ -76,10 +76,9 @@ function decoded(bytes: Uint8Array): PeerMessage | undefined {
   }
 }
 
-test(`in ${RUNS} randomly corrupted messages, the decoder never accepts a non-canonical encoding`, () => {
-  const whole = Object.values(MESSAGES).flatMap((messages) =>
-    fc.sample(messages, { numRuns: 150, seed: 7 }).map((message) => encodeMessage(message)),
-  );
+test(`in ${RUNS} randomly corrupted messages, the decoder never accepts a non-canonical encoding`, async () => {
+  const samples = Object.values(MESSAGES).map((messages) => fc.sample(messages, { numRuns: 150, seed: 7 }));
+  const whole = (await Promise.all(samples)).flat().map((message) => encodeMessage(message));
   const random = new SimRandom('mutated');
   const any = (): Uint8Array => whole[random.below(whole.length)] as Uint8Array;
   const readByKind = new Map<string, number>();
@@ -112,8 +111,8 @@ test(`in ${RUNS} randomly corrupted messages, the decoder never accepts a non-ca
   assert.ok(refused > RUNS / 4 && read > RUNS / 10, `${refused} refused, ${read} read`);
 });
 
-test('decoding arbitrary bytes after a valid header throws no error other than CodecError', () => {
-  fc.assert(
+test('decoding arbitrary bytes after a valid header throws no error other than CodecError', async () => {
+  await fc.assert(
     fc.property(fc.integer({ min: 0, max: KIND_NUMBERS }), fc.uint8Array({ maxLength: 80 }), (kind, rest) => {
       const bytes = Uint8Array.of(1, kind, 1, 2, 3, 4, 5, 6, 0, 0, ...rest);
       const message = decoded(bytes);

@@ -113,8 +113,8 @@ function feedText(text: string, how: Chunking): ReturnType<typeof feedAll> {
   });
 }
 
-test('a valid stream decodes to the same commands however it is chunked, paused or re-read', () => {
-  fc.assert(
+test('a valid stream decodes to the same commands however it is chunked, paused or re-read', async () => {
+  await fc.assert(
     fc.property(pieces, chunking, (whole, how) => {
       const text = whole.map(({ wire }) => wire).join('');
       const commands = whole.flatMap(({ args }) => (args === undefined ? [] : [args]));
@@ -127,9 +127,9 @@ test('a valid stream decodes to the same commands however it is chunked, paused 
   );
 });
 
-test('10,000 corrupt streams give the same result as the reference decoder, in bounded memory', () => {
+test('10,000 corrupt streams give the same result as the reference decoder, in bounded memory', async () => {
   const seen = { more: 0, broken: 0, commands: 0 };
-  fc.assert(
+  await fc.assert(
     fc.property(anyText, chunking, (text, how) => {
       const { commands, outcome } = referenceDecode(text, LIMITS);
       const fed = feedText(text, how);
@@ -146,9 +146,9 @@ test('10,000 corrupt streams give the same result as the reference decoder, in b
   assert.ok(seen.more > 1000 && seen.broken > 1000 && seen.commands > 5000, JSON.stringify(seen));
 });
 
-test('the decoder buffers at most twice the size of the largest command plus one chunk', () => {
+test('the decoder buffers at most twice the size of the largest command plus one chunk', async () => {
   const sizes = fc.array(fc.oneof(fc.nat(40), fc.nat(20_000)), { minLength: 1, maxLength: 40 });
-  fc.assert(
+  await fc.assert(
     fc.property(sizes, fc.integer({ min: 1000, max: 30_000 }), (values, chunkBytes) => {
       const commands = values.map((bytes, i) => ['SET', `k${i}`, 'v'.repeat(bytes)]);
       const bytes = bytesOf(commands.map((args) => respArrayOf(...args)).join(''));

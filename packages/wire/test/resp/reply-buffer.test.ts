@@ -83,8 +83,8 @@ describe('integer replies', () => {
       ));
   }
 
-  test('any safe integer is encoded in decimal', () => {
-    fc.assert(
+  test('any safe integer is encoded in decimal', async () => {
+    await fc.assert(
       fc.property(fc.maxSafeInteger(), fc.nat(16), (value, shift) => {
         const some = Math.trunc(value / 10 ** shift);
         assert.equal(

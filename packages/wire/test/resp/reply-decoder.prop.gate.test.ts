@@ -32,8 +32,8 @@ function write(buffer: ReplyBuffer, reply: Reply): void {
   } else assert.fail('not of this test');
 }
 
-it('replies from ReplyBuffer are decoded unchanged in RESP2 and RESP3, however they are split', () => {
-  fc.assert(
+it('replies from ReplyBuffer are decoded unchanged in RESP2 and RESP3, however they are split', async () => {
+  await fc.assert(
     fc.property(
       fc.array(tree, { maxLength: 6 }),
       fc.array(fc.nat(60)),
@@ -59,12 +59,12 @@ it('replies from ReplyBuffer are decoded unchanged in RESP2 and RESP3, however t
   );
 });
 
-it('readFrom returns the raw bytes after each reply, and skips oversized strings, however the input is split', () => {
+it('readFrom returns the raw bytes after each reply, and skips oversized strings, however the input is split', async () => {
   const oversizedBulk = Uint8Array.of(0xff);
   const limited = (reply: Reply): Reply =>
     Array.isArray(reply) ? reply.map(limited) : reply instanceof Uint8Array && reply.length > 4 ? oversizedBulk : reply;
   const message = fc.tuple(tree, fc.uint8Array(), fc.integer({ min: 1, max: 200 }));
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(message, { maxLength: 4 }), (messages) => {
       const decoder = new ReplyDecoder({ ...DEFAULT_REPLY_LIMITS, bulkBytes: 4, oversizedBulk });
       for (const [reply, raw, step] of messages) {
@@ -87,7 +87,7 @@ const garbage = fc.oneof(
     .map((text) => Buffer.from(text, 'latin1')),
 );
 
-it('arbitrary input gives the same replies or CodecError in one chunk and byte by byte', () => {
+it('arbitrary input gives the same replies or CodecError in one chunk and byte by byte', async () => {
   const run = (bytes: Uint8Array, step: number): string => {
     const decoder = new ReplyDecoder();
     const seen: string[] = [];
@@ -104,7 +104,7 @@ it('arbitrary input gives the same replies or CodecError in one chunk and byte b
     }
     return seen.join('\n');
   };
-  fc.assert(
+  await fc.assert(
     fc.property(garbage, (bytes) => {
       assert.equal(run(bytes, 1), run(bytes, Math.max(1, bytes.length)));
     }),

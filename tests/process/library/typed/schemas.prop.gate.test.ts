@@ -97,7 +97,7 @@ after(() => store.close());
 it('a write is refused or all reads agree, and an update changes only the parts that it touches', async () => {
   const counts = { accepted: 0, refused: 0 };
   const storedText = async () => String(await store.get('k'));
-  const property = fc.asyncProperty(cases, fc.boolean(), async ({ kind, schema, text }, isForeign) => {
+  const property = fc.property(cases, fc.boolean(), async ({ kind, schema, text }, isForeign) => {
     const view = store.json('', { schema });
     type Value = z.infer<typeof schema>;
     await store.put('k', text);

@@ -58,8 +58,8 @@ test('long fields are not copied, and the parts decode to the same message', () 
   assert.deepEqual(decodeReplicationMessage(concatBytes([body, ...moreParts])), append);
 });
 
-test('every replication message survives an encoding round trip', () => {
-  fc.assert(
+test('every replication message survives an encoding round trip', async () => {
+  await fc.assert(
     fc.property(arbitraryMessage, (drawn) =>
       assert.deepEqual(decodeReplicationMessage(encodeReplicationMessage(drawn)), drawn),
     ),
@@ -67,7 +67,7 @@ test('every replication message survives an encoding round trip', () => {
   );
 });
 
-test('a mutated message is either rejected or re-encodes to the same bytes', () => {
+test('a mutated message is either rejected or re-encodes to the same bytes', async () => {
   let refused = 0;
   let read = 0;
   const change = fc.record({ at: fc.nat(), to: fc.oneof(fc.constant(0xff), fc.nat(255)), isEarly: fc.boolean() });
@@ -84,17 +84,17 @@ test('a mutated message is either rejected or re-encodes to the same bytes', () 
       read += 1;
     }
   });
-  fc.assert(mutated, { numRuns: 2000 });
+  await fc.assert(mutated, { numRuns: 2000 });
   assert.ok(refused > 200 && read > 200, `${refused} refused, ${read} read`);
 });
 
-test('a message that is truncated or has a trailing byte is rejected', () => {
+test('a message that is truncated or has a trailing byte is rejected', async () => {
   const whole = fc.property(arbitraryMessage, (drawn) => {
     const bytes = encodeReplicationMessage(drawn);
     for (let end = 0; end < bytes.length; end += 1) assert.equal(decoded(bytes.subarray(0, end)), undefined);
     assert.equal(decoded(Uint8Array.from([...bytes, 0])), undefined);
   });
-  fc.assert(whole, { numRuns: 30 });
+  await fc.assert(whole, { numRuns: 30 });
 });
 
 test('a message with an unknown version, type or field is rejected', () => {

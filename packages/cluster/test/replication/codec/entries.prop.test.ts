@@ -10,7 +10,7 @@ import {
   unpackEntries,
 } from '../../../src/replication/codec/entries.ts';
 
-test('EntriesWriter returns the same entries as an array model for random sequences of operations', () => {
+test('EntriesWriter returns the same entries as an array model for random sequences of operations', async () => {
   const batch = Uint8Array.from({ length: 250 }, (_, n) => n);
   const words = dataViewOf(batch);
   const step = fc.tuple(fc.constantFrom('next', 'apart', 'apart', 'remove', 'take'), fc.nat(1));
@@ -32,5 +32,5 @@ test('EntriesWriter returns the same entries as an array model for random sequen
     }
     for (const [taken, expected] of appends) assert.deepEqual(unpackEntries(taken), expected);
   });
-  fc.assert(property, { seed: 1, numRuns: 300 });
+  await fc.assert(property, { seed: 1, numRuns: 300 });
 });

@@ -22,8 +22,8 @@ const key = fc
   .tuple(fc.nat(1), fc.nat(300), fc.constantFrom(0, 0, 0, 0, 0, 0, 100, 9000))
   .map(([bucket, name, padding]) => `\0${String.fromCharCode(bucket)}\0\0\0\0${name}${'.'.repeat(padding)}`);
 
-test('a key set lists each key once, and adding keys does not change lists returned earlier', () => {
-  fc.assert(
+test('a key set lists each key once, and adding keys does not change lists returned earlier', async () => {
+  await fc.assert(
     fc.property(fc.array(fc.array(key, { maxLength: 100, size: 'max' }), { maxLength: 6 }), (additions) => {
       const [set, model] = [new EngineKeySet(SECRET), new Set<string>()];
       for (const keys of additions) {

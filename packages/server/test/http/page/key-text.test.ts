@@ -5,7 +5,7 @@ import * as fc from 'fast-check';
 import { parseKeyReplicas } from '../../../src/http/page/key-replicas.ts';
 import { parseOptionallyQuotedBytes, formatBytesQuotedIfNeeded } from '../../../src/bytes-text.ts';
 
-test('the display text of any key has no control characters, and parses back to that key', () => {
+test('the display text of any key has no control characters, and parses back to that key', async () => {
   const piece = fc.constantFrom('"', '\\', 'x', '41', 'n', '\n', '\u202e', '\ufeff', 'é', '\0');
   const keys = fc.oneof(
     fc.uint8Array(),
@@ -15,7 +15,7 @@ test('the display text of any key has no control characters, and parses back to 
     assert.doesNotMatch(formatBytesQuotedIfNeeded(key), /[\p{Cc}\p{Cf}]/u);
     assert.deepEqual([...parseOptionallyQuotedBytes(formatBytesQuotedIfNeeded(key))], [...key]);
   };
-  fc.assert(fc.property(keys, namesAgain), { seed: 38, numRuns: 500 });
+  await fc.assert(fc.property(keys, namesAgain), { seed: 38, numRuns: 500 });
 });
 
 test("a key's replica is shown as matching or differing from the leader only if both nodes answered", () => {

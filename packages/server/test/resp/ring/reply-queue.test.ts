@@ -17,9 +17,9 @@ function begin(replies: ReplyQueue): ReplySlot {
   return slot;
 }
 
-test('replies are sent in command order, whatever the order in which they arrive', () => {
+test('replies are sent in command order, whatever the order in which they arrive', async () => {
   const order = fc.shuffledSubarray([0, 1, 2, 3, 4, 5, 6, 7], { minLength: 8 });
-  fc.assert(
+  await fc.assert(
     fc.property(order, fc.array(fc.boolean(), { minLength: 8, maxLength: 8 }), (settled, isReady) => {
       const replies = new ReplyQueue(() => {});
       const buffer = new ReplyBuffer();
