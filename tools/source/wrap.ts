@@ -19,7 +19,7 @@ export function wrapPage(text: string, width: number = PAGE_WIDTH): string {
   const rows = text.split('\n');
   const prose = proseOf(text).map(({ row }) => row);
   const lines: string[] = [];
-  for (let at = 0; at < rows.length; ) {
+  for (let at = 0; at < rows.length;) {
     const first = at;
     const isWide = isTooWide(prose[at] ?? '', width);
     at += 1;

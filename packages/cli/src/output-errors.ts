@@ -36,7 +36,7 @@ function writeWhole(output: NodeJS.WriteStream): void {
   if (!fstatSync(STANDARD_OUTPUT).isFile()) return;
   output._write = (chunk: Uint8Array, _, done): void => {
     try {
-      for (let at = 0; at < chunk.length; ) at += writeSync(STANDARD_OUTPUT, chunk, at);
+      for (let at = 0; at < chunk.length;) at += writeSync(STANDARD_OUTPUT, chunk, at);
     } catch (error) {
       return done(error as Error);
     }

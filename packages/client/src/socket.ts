@@ -92,10 +92,7 @@ export function tlsContextOf(tls: TlsOptions): SecureContext {
 }
 
 /** Opens a TLS connection, and verifies the server's certificate. */
-export function openTlsSocket(
-  { host = '', port, lookup, onread }: TcpNetConnectOpts,
-  tls: TlsOptions,
-): Socket {
+export function openTlsSocket({ host = '', port, lookup, onread }: TcpNetConnectOpts, tls: TlsOptions): Socket {
   const name = tls.serverName ?? host;
   return connectTls({
     host,

@@ -83,7 +83,7 @@ export class Collection {
     const tree = this.tree(treeIndex);
     const detaches = count > this.head.store.sizes.directRemovals;
     const cursor = tree.cursor();
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       cursor.seekRank(first);
       const subtree = detaches ? cursor.detach(left) : undefined;
       if (subtree !== undefined) this.#pushDetached({ ...subtree, treeIndex });

@@ -23,7 +23,7 @@ export function childrenOfPage(collection: Collection, number: number, content: 
 export function* pagesAtEnds(collection: Collection): Generator<number> {
   for (let index = 0; index < collection.head.treeCount; index += 1) {
     for (const isFirst of [true, false]) {
-      for (const node = rootOf(collection, index); node.level > 0; ) {
+      for (const node = rootOf(collection, index); node.level > 0;) {
         yield node.openChild(node, isFirst ? 0 : node.slotCount - 1).page;
       }
     }

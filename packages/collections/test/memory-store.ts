@@ -116,7 +116,7 @@ export class MemoryStore implements PageStore {
     const patched = Buffer.allocUnsafe(draft.peakBytes);
     patched.set(draft.base.view());
     let end = draft.base.length;
-    for (let at = 0; at < splices.end; ) {
+    for (let at = 0; at < splices.end;) {
       const [offset = 0, removed = 0, inserted = 0] = [0, 2, 4].map((field) =>
         splices.words.getUint16(at + field, true),
       );

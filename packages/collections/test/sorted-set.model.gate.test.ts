@@ -72,7 +72,7 @@ class Model {
   compare(set: SortedSet): void {
     const { entries } = this;
     const walked: Entry[] = [];
-    for (const members = set.from(0); members.next(); ) walked.push([text(members.member), members.score]);
+    for (const members = set.from(0); members.next();) walked.push([text(members.member), members.score]);
     assert.deepEqual(walked, entries);
     const scanned = new Map<string, number>();
     let cursor = 0;

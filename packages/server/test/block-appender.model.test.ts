@@ -39,7 +39,7 @@ test('an append changes no earlier byte, and pads the rest of its block with zer
       if (kind === 'truncate' || kind === 'plain' || shift < -32) file.truncate(position);
       const bytes = randomBytes(kind === 'truncate' ? 0 : Math.max(length, shift === -32 ? 32 : 1));
       const mode = kind === 'direct' || kind === 'cached' ? kind : undefined;
-      for (let at = 0; at < bytes.length; ) at += file.writeNow(bytes, at, bytes.length - at, position + at, mode);
+      for (let at = 0; at < bytes.length;) at += file.writeNow(bytes, at, bytes.length - at, position + at, mode);
       model = Buffer.concat([Buffer.concat([model], position), bytes]);
     }
     file.close();

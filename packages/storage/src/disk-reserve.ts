@@ -195,7 +195,7 @@ export class DiskReserve {
     const file = this.#open();
     try {
       const zeros = new Uint8Array(Math.min(PIECE_BYTES, this.#stepBytes));
-      for (let at = file.sizeBytes(); at < sizeBytes; ) {
+      for (let at = file.sizeBytes(); at < sizeBytes;) {
         at += file.writeNow(zeros, 0, Math.min(zeros.length, sizeBytes - at), at);
       }
     } finally {
@@ -230,7 +230,7 @@ export class DiskReserve {
   async #write(file: DiskFile, sizeBytes: number): Promise<void> {
     try {
       const zeros = new Uint8Array(Math.min(PIECE_BYTES, sizeBytes));
-      for (let at = file.sizeBytes(); at < sizeBytes && !this.#isReleased; ) {
+      for (let at = file.sizeBytes(); at < sizeBytes && !this.#isReleased;) {
         at += await file.writeLater(zeros, 0, Math.min(zeros.length, sizeBytes - at), at);
       }
       await file.syncLater();

@@ -91,15 +91,7 @@ export interface EngineHooks extends Pick<BackgroundContext, BackgroundHook> {
 }
 
 type BackgroundHook =
-  | 'isClosed'
-  | 'isFull'
-  | 'logSegment'
-  | 'archiveLog'
-  | 'firstKept'
-  | 'logFreed'
-  | 'full'
-  | 'failed'
-  | 'changed';
+  'isClosed' | 'isFull' | 'logSegment' | 'archiveLog' | 'firstKept' | 'logFreed' | 'full' | 'failed' | 'changed';
 
 export interface OpenedEngineParts extends Pick<RecoveredEngine, 'logged' | 'file' | 'nextBatch' | 'report'> {
   readonly parts: EngineParts;

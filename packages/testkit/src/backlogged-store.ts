@@ -66,7 +66,7 @@ function writeRun({ parts }: Engine, entries: NumberedEntries, firstKey: number,
   // The writer expects the `slice` of a plain array, which copies.
   const [keyBytes, recordBytes] = [plainViewOf(key), plainViewOf(record)];
   const metas: TableMeta[] = [];
-  for (let at = 0; at < order.byteLength; ) {
+  for (let at = 0; at < order.byteLength;) {
     const [file] = control.allocateOutputs(1);
     if (file === undefined) throw new Error('no table number was allocated');
     const ports = { disk: context.disk, compressor };

@@ -46,7 +46,7 @@ export function installDependencyOnce(folder: string, version: string, install: 
  * would be unsafe, because two waiters could both remove it and both proceed.
  */
 function lock(folder: string): string {
-  for (let deaths = 0; ; ) {
+  for (let deaths = 0; ;) {
     const path = `${folder}.lock-${deaths}`;
     if (!failsWith('EEXIST', () => symlinkSync(String(process.pid), path))) return path;
     const holder = holderOf(path);

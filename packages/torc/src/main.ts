@@ -10,6 +10,8 @@ const OLDEST_NODE_JS = 26;
 if (Number.parseInt(process.versions.node, 10) >= OLDEST_NODE_JS) {
   await import('@torc/cli/main');
 } else {
-  process.stderr.write(`torc: Node.js ${process.versions.node} is too old: install Node.js ${OLDEST_NODE_JS} or newer\n`);
+  process.stderr.write(
+    `torc: Node.js ${process.versions.node} is too old: install Node.js ${OLDEST_NODE_JS} or newer\n`,
+  );
   process.exitCode = 1;
 }

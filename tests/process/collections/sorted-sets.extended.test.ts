@@ -64,7 +64,7 @@ async function blockedPops(): Promise<void> {
   const writes = ['ZINCRBY z 1.5 a', 'GEOADD z 1 2 a 3 4 b', 'ZUNIONSTORE z 1 source'];
   for (const [at, pop] of pops.entries()) {
     const popped = waiter.one(...pop.split(' '));
-    for (let isBlocked = false; !isBlocked; ) {
+    for (let isBlocked = false; !isBlocked;) {
       const { torc, redis } = await pair.one('INFO', 'clients');
       isBlocked = [torc, redis].every(({ text }) => text?.includes('\nblocked_clients:1'));
     }

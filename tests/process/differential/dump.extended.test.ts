@@ -233,7 +233,7 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
     await sendCommandOrFail(torc, 'XADD', 'stream:large', '*', 'long', 'x'.repeat(300_000));
     for (const key of ['stream:large', 'list:large', 'hash:large', 'string:47']) {
       const parts: Buffer[] = [];
-      for (let cursor = '0'; parts.length === 0 || cursor !== '0'; ) {
+      for (let cursor = '0'; parts.length === 0 || cursor !== '0';) {
         const [next, bytes] = (await sendCommandOrFail(torc, 'TORC.DUMP', key, cursor)) as [Buffer, Buffer];
         parts.push(bytes);
         cursor = String(next);

@@ -86,7 +86,7 @@ async function assertAlike(pair: ConnectionPair, commands: readonly string[][], 
 
 async function events(subscriber: RespConnection): Promise<string[]> {
   const found: string[] = [];
-  for (let [reply] = await subscriber.send([['PING']]); reply?.parts[0]?.text === 'pmessage'; ) {
+  for (let [reply] = await subscriber.send([['PING']]); reply?.parts[0]?.text === 'pmessage';) {
     found.push(formatReplyAsOneLine(reply));
     [reply] = await subscriber.send([], 1);
   }

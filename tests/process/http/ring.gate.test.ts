@@ -121,7 +121,7 @@ describe('HTTP on a ring', { timeout: 600_000 }, () => {
   test('concurrent conditional increments lose no update', async () => {
     await first.put('/v1/keys/counter', '0');
     const increment = async (client: HttpClient): Promise<void> => {
-      for (let done = 0; done < 10; ) {
+      for (let done = 0; done < 10;) {
         const { text, headers } = await client.get('/v1/keys/counter');
         const put = await client.put('/v1/keys/counter', String(Number(text) + 1), { 'if-match': headers.etag ?? '' });
         assert.match(put.outcome, /^(204|412)/);

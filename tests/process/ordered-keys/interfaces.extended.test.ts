@@ -54,7 +54,7 @@ test('HTTP and the key browser page through a prefix', async (t) => {
     assert.match((await http.get(`/v1/range?prefix=k&${query}`)).outcome, /^(400|422) /, query);
 
   const browsed: string[] = [];
-  for (let cursor: string | null = null; cursor !== null || browsed.length === 0; ) {
+  for (let cursor: string | null = null; cursor !== null || browsed.length === 0;) {
     const body: string = JSON.stringify({ db: 0, pattern: 'k*', type: null, cursor });
     const request = { method: 'POST', headers: { authorization: 'Bearer default:' }, body };
     const shown = (await (await fetch(`${dashboardUrlOf(node)}page/keys`, request)).json()) as KeyListPage;

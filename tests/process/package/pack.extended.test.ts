@@ -149,7 +149,12 @@ describe('the npm package', { timeout: 900_000 }, () => {
     assert.equal(await versionOf([command]), version);
     await smokeTestServer([command]);
 
-    const refusal = await runOutsideCheckout(folder, 'sh', '-c', `'${UNSUPPORTED_NODE_JS}' '${command}' --help 2>&1; echo $?`);
+    const refusal = await runOutsideCheckout(
+      folder,
+      'sh',
+      '-c',
+      `'${UNSUPPORTED_NODE_JS}' '${command}' --help 2>&1; echo $?`,
+    );
     assert.equal(refusal, 'torc: Node.js 20.11.0 is too old: install Node.js 26 or newer\n1\n');
   });
 

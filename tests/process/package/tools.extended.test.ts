@@ -147,7 +147,8 @@ describe('the packed library', { timeout: 900_000 }, () => {
     // The flag selects the CommonJS copy, which Jest uses.
     assert.equal(await run(oldest, '--no-require-module', '--print', "require('torc').Torc.name"), 'Torc\n');
     const comparison = "import('torc').then(({ Torc }) => console.log(Torc === require('torc').Torc))";
-    for (const runtime of [oldest, newest, tool('bun')]) assert.equal(await run(runtime, '--eval', comparison), 'true\n');
+    for (const runtime of [oldest, newest, tool('bun')])
+      assert.equal(await run(runtime, '--eval', comparison), 'true\n');
   });
 
   it('starts its threads from their files while those are unchanged, which gives them native LZ4', async () => {

@@ -92,7 +92,7 @@ test('pipelines on cached and uncached keys, split at any byte, get ordered repl
         expected.push(answer);
       }
       const bytes = encodeCommands(commands);
-      for (let at = 0; at < bytes.length; ) {
+      for (let at = 0; at < bytes.length;) {
         const end = Math.min(bytes.length, at + 1 + random.below(3000));
         client.socket.push(bytes.subarray(at, end));
         if (random.chance(0.3)) await world.scheduler.runFor(random.below(80));

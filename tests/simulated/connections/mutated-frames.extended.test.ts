@@ -27,7 +27,7 @@ test(`${FRAMES} mutated frames affect neither the node nor a well-behaved client
   const other = new PlainClient(world);
   let last = 'nothing';
   let broken = 0;
-  for (let sent = 0; sent < FRAMES; ) {
+  for (let sent = 0; sent < FRAMES;) {
     const at = `TORC_SEED=${SEED}, behind ${sent} frames`;
     const clients = Array.from({ length: SHARE }, () => new PlainClient(world));
     for (const { socket } of clients) {

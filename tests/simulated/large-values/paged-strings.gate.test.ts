@@ -115,7 +115,7 @@ test('DUMP, an export and a backup have the same bytes for a paged string as for
   const serialized = async (): Promise<string[]> => {
     const [snapshot] = /[\da-f-]{36}/.exec(await ask('TORC.BACKUP OPEN 0 0')) ?? [];
     let exported = '';
-    for (let cursor = '0'; cursor !== '0' || exported === ''; ) {
+    for (let cursor = '0'; cursor !== '0' || exported === '';) {
       const reply = await ask(`TORC.DUMP k ${cursor}`);
       cursor = /[\d-]+/.exec(reply)?.[0] ?? assert.fail();
       exported += reply.replace(cursor, '');

@@ -53,7 +53,7 @@ test('a scan by the key index misses no key while its pages are deleted, or if a
   await sendNames(ask, 'MSET', [...names, ...namesOf('other', 5000)], ' v');
   await ask('TORC.RANGE p');
   const found: string[] = [];
-  for (let cursor = ''; cursor !== '0'; ) {
+  for (let cursor = ''; cursor !== '0';) {
     const [[next, keys]] = (await ask(`SCAN ${cursor || 0} MATCH p:* COUNT 30`)) as [[string, string[]]];
     await sendNames(ask, 'DEL', keys);
     found.push(...keys);

@@ -37,7 +37,7 @@ function pipelineTo(world: RespWorld): Pipeline {
   const [reader, replies] = [new ReplyReader(), [] as PlainReply[]];
   const onSent = (bytes: Buffer): void => {
     reader.push(bytes);
-    for (let reply: Reply | undefined; (reply = reader.next()) !== undefined; ) replies.push(plain(reply));
+    for (let reply: Reply | undefined; (reply = reader.next()) !== undefined;) replies.push(plain(reply));
   };
   const socket = new FakeSocket({ highWaterMark: 1 << 26, onSent });
   world.server.accept(socket.asSocket());
@@ -68,7 +68,7 @@ export async function flushMemtables({ nodes, scheduler }: SimStore): Promise<vo
 export async function rangeKeys(ask: Pipeline, prefix: string, options = ''): Promise<string[]> {
   const keys: string[] = [];
   const bound = options.includes('REV') ? 'MAX' : 'MIN';
-  for (let next: string | null = ''; next !== null; ) {
+  for (let next: string | null = ''; next !== null;) {
     const [page] = await ask(`TORC.RANGE ${prefix} ${options} ${next && `${bound} ${next}`}`);
     assert.ok(Array.isArray(page), String(page));
     next = page[0] as string | null;

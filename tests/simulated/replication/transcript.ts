@@ -39,7 +39,7 @@ export class Transcript {
 
   /** Advances time in steps of 1 ms. In each step, messages are delivered and then disks are synced. */
   pass(forMs: number): void {
-    for (let untilMs = this.#nowMs + forMs; this.#nowMs < untilMs; ) {
+    for (let untilMs = this.#nowMs + forMs; this.#nowMs < untilMs;) {
       this.#nowMs += 1;
       const arriving = this.#travelling;
       this.#travelling = [];

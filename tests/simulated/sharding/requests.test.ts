@@ -61,7 +61,7 @@ test('blocked clients, watches, scans and expiries keep working through unshardi
     await change(world, layout);
 
     const scanned = new Set<string>();
-    for (let [cursor, ...keys] = first.split(' '); ; ) {
+    for (let [cursor, ...keys] = first.split(' '); ;) {
       for (const key of keys) if (key !== '') scanned.add(key);
       if (cursor === '0') break;
       [cursor, ...keys] = (await sendPipeline(world, at, `SCAN ${cursor} MATCH key*`)).join().split(' ');

@@ -105,7 +105,7 @@ export class RespRun {
     const commands = Array.from({ length: 1 + random.below(random.pick([2, 12, 40])) }, () => this.#draw(client));
     const bytes = sender.encode(commands);
     let dueMs = Math.max(scheduler.nowMs(), this.#lastChunkMs[client] as number);
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const end = random.chance(0.5) ? bytes.length : at + 1 + random.below(bytes.length - at);
       const chunk = bytes.subarray(at, end);
       scheduler.at(dueMs, () => void sender.socket.push(chunk));

@@ -118,7 +118,7 @@ async function compareWrites(run: Run, clusters: readonly Cluster[], pipeline: n
 async function catchUp(run: Run, client: RawRespClient, first: Buffer): Promise<void> {
   const beganMs = performance.now();
   let keys = 0;
-  for (let [cursor, isCurrent] = [first, false]; !isCurrent && performance.now() < beganMs + 1000 * run.seconds; ) {
+  for (let [cursor, isCurrent] = [first, false]; !isCurrent && performance.now() < beganMs + 1000 * run.seconds;) {
     const [next, current, changes] = (await client.command('TORC.FEED', 'READ', cursor)) as [
       Buffer,
       unknown,

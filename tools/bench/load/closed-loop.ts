@@ -112,7 +112,7 @@ export async function runClusterLoad(shares: readonly ConnectionWithKeys[], load
     await Promise.all(
       shares.map(async ({ lane, keys: own }) => {
         const keys = Array.from({ length: load.pipeline }, () => 0);
-        for (let sent = performance.now(); sent < until; ) {
+        for (let sent = performance.now(); sent < until;) {
           for (let i = 0; i < keys.length; i += 1) keys[i] = own[next(draw) % own.length] as number;
           const failed = await lane.exchange(load.command, keys);
           errors += failed;

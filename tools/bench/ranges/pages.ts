@@ -18,7 +18,7 @@ export async function timePages(list: Lister, keys: number, seconds: number): Pr
   for (const digits of PAGE_DIGITS) {
     const count = 10 ** digits;
     const timesMs: number[] = [];
-    for (const endMs = performance.now() + 2000 * seconds; performance.now() < endMs || timesMs.length < 2; ) {
+    for (const endMs = performance.now() + 2000 * seconds; performance.now() < endMs || timesMs.length < 2;) {
       const page = String(Math.floor(Math.random() * Math.floor(keys / count)));
       const prefix = `key:${page.padStart(KEY_DIGITS - digits, '0')}`;
       const beganMs = performance.now();

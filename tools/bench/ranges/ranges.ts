@@ -126,7 +126,7 @@ async function timeResp(
 function rangeLister(client: RawRespClient): Lister {
   return async (prefix, count) => {
     let found = 0;
-    for (let next: Buffer | string | null = '-'; next !== null; ) {
+    for (let next: Buffer | string | null = '-'; next !== null;) {
       const reply = await client.command('TORC.RANGE', prefix, 'MIN', next, 'COUNT', String(count));
       if (replyToText(reply).includes('is being built')) continue;
       const [after, keys] = reply as [Buffer | null, unknown[]];

@@ -68,7 +68,7 @@ export async function readEveryPartition(port: number, { count }: KeySetOptions)
   }
   const client = connect(port);
   await client.call('TORC.LEVEL', 'READ', 'strict', 'WRITE', 'strict');
-  for (let left = [...byPartition.values()]; left.length > 0; ) {
+  for (let left = [...byPartition.values()]; left.length > 0;) {
     const replies = await client.pipeline(left.map((name) => ['get', name])).exec();
     if (client.status === 'end') throw new Error('a node closed the connection');
     if (replies?.some(([error, value]) => error === null && value === null)) throw new Error('a key was lost');

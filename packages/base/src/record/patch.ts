@@ -121,7 +121,7 @@ export class RecordPatchView {
     const { words, start, end } = this;
     const valueAt = at + this.#valueAt;
     let valueEnd = valueAt + record.getInt32(at + 8, true);
-    for (let from = start + PATCH_HEADER_BYTES; from < end; ) {
+    for (let from = start + PATCH_HEADER_BYTES; from < end;) {
       const to = valueAt + words.getUint16(from, true);
       const removedBytes = words.getUint16(from + 2, true);
       const insertedBytes = words.getUint16(from + 4, true);
@@ -148,7 +148,7 @@ export class RecordPatchView {
     const { words, end } = this;
     let sizeBytes = recordBytes;
     let peakBytes = recordBytes;
-    for (let at = this.start + PATCH_HEADER_BYTES; at < end; ) {
+    for (let at = this.start + PATCH_HEADER_BYTES; at < end;) {
       const removedBytes = words.getUint16(at + 2, true);
       const insertedBytes = words.getUint16(at + 4, true);
       if (this.#valueAt + words.getUint16(at, true) + removedBytes > sizeBytes) return false;

@@ -48,7 +48,7 @@ async function compareWithIndex(
   let [ownerHash, entryCount] = [0, 0];
   for (const part of share.index) {
     const digests = decodeEntryDigests(await parts.read(part));
-    for (let at = 0; at < digests.length; ) {
+    for (let at = 0; at < digests.length;) {
       const entries = await reader.take(Math.min(digests.length - at, MAX_LAYER_ENTRIES_PER_READ));
       if (entries.length === 0) throw mismatch();
       for (const { kind, key, bytes } of entries) {

@@ -71,7 +71,7 @@ export class BudgetWatch {
 
   /** Call after the last write. Returns a problem for each budget that has not kept the load's keys. */
   async finish(databases: readonly number[], measure: () => LoadSize | Promise<LoadSize>): Promise<string[]> {
-    for (const backoff = new Backoff(this.#options.settling ?? RETRY_POLICIES.evictionEnd); ; ) {
+    for (const backoff = new Backoff(this.#options.settling ?? RETRY_POLICIES.evictionEnd); ;) {
       await this.#refresh();
       const pauseMs = backoff.nextPauseMs();
       if (pauseMs === undefined || this.#usagesOf(databases).every(({ isSettled }) => isSettled)) break;

@@ -91,7 +91,7 @@ async function status({ host, port, credentials, json }: NodeConnectionFlags): P
 async function advise(policy: Policy, { host, port, credentials, count, json }: AutoscaleFlags): Promise<number> {
   // This mode only prints advice and never changes the ring, so skip the cooldown that follows a membership change.
   let memory = { ...initialAutoscalerState(performance.now()), changedMs: Number.NEGATIVE_INFINITY };
-  for (let made = 0; made < (count ?? Infinity); ) {
+  for (let made = 0; made < (count ?? Infinity);) {
     if (made > 0) await sleep(policy.everyMs);
     try {
       const inputs = await askClusterLoadMetrics({ host, port, credentials });

@@ -75,7 +75,7 @@ async function watch(
   const untilMs = performance.now() + (wait ? timeout : FRAMES_MS);
   const line = createProgressLine();
   try {
-    for (let view = first; ; ) {
+    for (let view = first; ;) {
       const pending = replicationBacklogOf(view);
       const count = replicationBacklogTotal(pending);
       if (performance.now() >= untilMs || (!wait && count > 0)) return { converged: false, pending };

@@ -51,7 +51,7 @@ export async function compareReplicas(
     }),
   );
   const open = new Set(all);
-  for (let [view, idleRounds] = [first, 0]; ; ) {
+  for (let [view, idleRounds] = [first, 0]; ;) {
     const before = open.size;
     const rounds = [...byLeader(view, open)].map(async ([leader, results]) => {
       const place = view.places[leader];

@@ -76,7 +76,7 @@ export class ExportFile {
 
   async #flush(): Promise<void> {
     const bytes = Buffer.concat(this.#buffered);
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       at += (await this.#file.handle.write(bytes, at, bytes.length - at, this.#writtenBytes + at)).bytesWritten;
     }
     this.#writtenBytes += bytes.length;

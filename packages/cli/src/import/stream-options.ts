@@ -33,7 +33,7 @@ export function withoutIdempotence(words: Words): Words {
 }
 
 function withoutOptions(words: Words, names: readonly string[]): Words {
-  for (let [rest, at] = [words, 2]; ; ) {
+  for (let [rest, at] = [words, 2]; ;) {
     const option = upperCaseArgument(rest[at]);
     const count = ARGUMENT_COUNTS.get(option);
     if (count === undefined) return rest;

@@ -85,7 +85,7 @@ async function* byRank(
   width: number,
 ): CollectionElementBatches {
   const pager = new Pager(send);
-  for (let done = 0; ; ) {
+  for (let done = 0; ;) {
     const first = done;
     const page = runsOf(await pager.read<Uint8Array[]>((count) => command(first, first + count - 1)), width);
     yield page;
@@ -96,7 +96,7 @@ async function* byRank(
 
 async function* byId(send: SendCommand, key: Uint8Array): CollectionElementBatches {
   const pager = new Pager(send);
-  for (let start = '-'; start !== `(${MAX_STREAM_ID}`; ) {
+  for (let start = '-'; start !== `(${MAX_STREAM_ID}`;) {
     const from = start;
     const entries = await pager.read<[Uint8Array, Uint8Array[]][]>((count) => [
       'XRANGE',

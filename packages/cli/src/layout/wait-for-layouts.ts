@@ -42,7 +42,7 @@ export async function waitForShardingLayoutChanges(
   };
   process.once('SIGINT', leave);
   try {
-    for (let [latest, heardMs] = [first, performance.now()]; ; ) {
+    for (let [latest, heardMs] = [first, performance.now()]; ;) {
       const text = progressIn(latest);
       if (text === undefined) return latest;
       line.show(() => text);

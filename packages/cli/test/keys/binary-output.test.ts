@@ -24,7 +24,9 @@ function unquoted(text: string): Buffer {
 }
 
 test('terminal output contains no control characters except newlines and tabs', async () => {
-  await fc.assert(fc.property(bytes, (value) => !/[\p{Cc}\p{Cf}]/u.test(printableValue(value).replaceAll(/\r?\n|\t/g, ''))));
+  await fc.assert(
+    fc.property(bytes, (value) => !/[\p{Cc}\p{Cf}]/u.test(printableValue(value).replaceAll(/\r?\n|\t/g, ''))),
+  );
   assert.equal(printableValue(Buffer.from('two\nlines of grüße')), 'two\nlines of grüße');
   assert.equal(printableValue(Buffer.from('\u001b[31mred')), String.raw`"\x1b[31mred"`);
 });

@@ -71,7 +71,7 @@ type Pages<Change, Result> = AsyncGenerator<ChangePage<Change>, Result, undefine
 export async function* followFeed<Change>(source: FeedSource<Change>, saved: string | undefined): Pages<Change, void> {
   const refusal = saved === undefined ? undefined : yield* changesAfter(source, saved);
   if (refusal !== undefined) source.onRetry?.(refusal);
-  for (let overtaken = 0; ; ) {
+  for (let overtaken = 0; ;) {
     const listed = yield* listing(source);
     const failure = typeof listed === 'string' ? yield* changesAfter(source, listed) : listed;
     if (failure === undefined) overtaken = 0;
@@ -122,7 +122,7 @@ async function* listing<Change>(source: FeedSource<Change>): Pages<Change, strin
     if ((failure = yield* catchUp())) return failure;
   }
   if (failure !== undefined) return failure;
-  for (const held = [...deletes.values()]; held.length > 0; )
+  for (const held = [...deletes.values()]; held.length > 0;)
     for await (const { changes } of fetchAll(source, held.splice(0, DELETES_PER_PAGE))) yield pageOf(changes);
   yield { ...pageOf([]), endsListing: true, cursor };
   return cursor;
@@ -131,7 +131,7 @@ async function* listing<Change>(source: FeedSource<Change>): Pages<Change, strin
 /** Returns when the keys must be listed again: with the reason if no page was current. */
 async function* changesAfter<Change>(source: FeedSource<Change>, first: string): Pages<Change, TorcError | undefined> {
   let shown = { cursor: first, isCurrent: false, atMs: source.monotonicMs() };
-  for (let [cursor, wasCurrent] = [first, false]; ; ) {
+  for (let [cursor, wasCurrent] = [first, false]; ;) {
     const after = cursor;
     const reply = await readAfter(source, after, shown.isCurrent);
     if (reply instanceof TorcError) return wasCurrent ? undefined : reply;
@@ -154,7 +154,7 @@ async function* fetchAll<Change>(
   source: FeedSource<Change>,
   all: readonly KeyChange[],
 ): AsyncGenerator<{ readonly changes: Change[]; readonly isLast: boolean }, void, undefined> {
-  for (let left = all; left.length > 0; ) {
+  for (let left = all; left.length > 0;) {
     const wanted = left;
     const { fetched, count } = await untilDone(source, () => source.fetch(wanted));
     left = left.slice(count);

@@ -187,7 +187,7 @@ export function listingOf<T, Name>(
     const range = KeyRange.of(calls, request);
     let left = limit === undefined ? Infinity : Number(countWord('limit', limit));
     // One more key than needed shows whether there is a further page.
-    for (let keys: readonly Uint8Array[] = []; keys.length > 0 || !range.isAtEnd; ) {
+    for (let keys: readonly Uint8Array[] = []; keys.length > 0 || !range.isAtEnd;) {
       if (keys.length === 0) keys = await range.nextPage(left + 1);
       if (left === 0 && keys.length > 0) return;
       const wanted = keys.slice(0, left);

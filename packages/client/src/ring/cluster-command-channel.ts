@@ -213,5 +213,4 @@ interface Sent {
 
 /** The result of one attempt. `isLost` means that the request may have arrived but no reply was received. */
 type Attempt =
-  | { readonly reply: Reply }
-  | { readonly error: TorcError; readonly mayTryAgain: boolean; readonly isLost: boolean };
+  { readonly reply: Reply } | { readonly error: TorcError; readonly mayTryAgain: boolean; readonly isLost: boolean };

@@ -98,7 +98,7 @@ export class FakePlatform implements ClientPlatform {
       isDone = true;
     };
     void work.catch(() => undefined).finally(done);
-    for (const endMs = this.nowMs + maxMs; ; ) {
+    for (const endMs = this.nowMs + maxMs; ;) {
       for (let turn = 0; turn < 500 && !isDone; turn += 1) await Promise.resolve();
       if (isDone) return work;
       const next = [...this.#timers].sort((a, b) => a.dueMs - b.dueMs)[0];

@@ -55,7 +55,7 @@ class HintList {
 
   /** The current hint may be deleted meanwhile. Deleting the one after it ends the iteration. */
   *[Symbol.iterator](): Generator<HeldHint> {
-    for (let held = this.first; held?.list === this; ) {
+    for (let held = this.first; held?.list === this;) {
       const { next } = held;
       yield held;
       held = next;

@@ -55,8 +55,7 @@ const MAX_EMPTY_ATTEMPTS = 3;
  * - `edit`: propose this topology.
  */
 export type ShardingLayoutChangeStep =
-  | ({ readonly kind: 'switch' | 'stage' } & ShardingLayoutSwitch)
-  | { readonly kind: 'edit'; readonly next: Topology };
+  ({ readonly kind: 'switch' | 'stage' } & ShardingLayoutSwitch) | { readonly kind: 'edit'; readonly next: Topology };
 
 export interface SwitchConditions {
   /** No member had a key or page of the database after the step `confirm`. */

@@ -26,7 +26,7 @@ export interface KeyDifference {
  */
 export function keyDifferences(leader: KeyDigests, follower: KeyDigests): KeyDifference[] {
   const differences: KeyDifference[] = [];
-  for (let [i, j] = [0, 0]; ; ) {
+  for (let [i, j] = [0, 0]; ;) {
     const [led, followed] = [leader.digests[i], follower.digests[j]];
     if ((led === undefined && leader.isCut) || (followed === undefined && follower.isCut)) return differences;
     const order = orderOf(led, followed);

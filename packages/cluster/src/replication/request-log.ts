@@ -42,8 +42,7 @@ const NO_ROWS = new Float64Array(0);
  * the request is older than the log, so it may or may not have run.
  */
 export type RequestLookupResult =
-  | { readonly was: 'new' | 'lost' }
-  | { readonly was: 'done'; readonly at: LogPosition; readonly reply: SavedReply };
+  { readonly was: 'new' | 'lost' } | { readonly was: 'done'; readonly at: LogPosition; readonly reply: SavedReply };
 
 export interface RequestLogLimits {
   /** Maximum number of request ids kept per partition. */

@@ -90,7 +90,7 @@ export class Cursor {
     this.#bodyAt = -1;
     let node = this.#path[0] as Node;
     let rest = rank;
-    for (let isShared = true; node.level > 0; ) {
+    for (let isShared = true; node.level > 0;) {
       const { index } = node;
       rest = findChildByRank(node, rest);
       isShared &&= node.index === index;

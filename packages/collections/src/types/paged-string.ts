@@ -116,7 +116,7 @@ export class PagedString {
   write(offset: number, part: ByteSpan): void {
     const head = this.#head;
     const pageBytes = this.#pageBytes;
-    for (let done = 0; done < part.length; ) {
+    for (let done = 0; done < part.length;) {
       const index = Math.floor((offset + done) / pageBytes);
       const at = offset + done - index * pageBytes;
       const piece = part.slice(done, Math.min(part.length, done + pageBytes - at));

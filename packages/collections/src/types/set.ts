@@ -56,7 +56,7 @@ export class SetCollection {
   #rankOfInteger(member: ByteSpan): number {
     const { cursor } = this.map;
     let low = 0;
-    for (let high = this.count; low < high; ) {
+    for (let high = this.count; low < high;) {
       const middle = (low + high) >>> 1;
       cursor.seekRank(middle);
       if (compareIntegers(cursor.key(), member) < 0) low = middle + 1;

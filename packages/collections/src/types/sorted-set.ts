@@ -179,7 +179,7 @@ export class SortedSet {
   /** See `FieldValueMap.scan`. A set without an index is visited whole, in the order of its scores. */
   scan(from: number, count: number, visit: (member: ByteSpan, score: number) => void): number {
     if (!this.collection.head.isHashed) {
-      for (const members = this.from(0); members.next(); ) visit(members.member, members.score);
+      for (const members = this.from(0); members.next();) visit(members.member, members.score);
       return 0;
     }
     const index = this.#index();

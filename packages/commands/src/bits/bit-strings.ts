@@ -39,7 +39,7 @@ export function countBits(bytes: Uint8Array, start: number, first: number, last:
 /** Returns the offset of the first bit equal to `bit` from `first` to `last`, inclusive, or -1 if there is none. */
 export function findBit(bytes: Uint8Array, start: number, first: number, last: number, bit: number): number {
   const skipped = bit === 1 ? 0 : 0xff;
-  for (let at = first; at <= last; ) {
+  for (let at = first; at <= last;) {
     const byte = bytes[start + Math.floor(at / 8)] as number;
     if (at % 8 === 0 && byte === skipped) {
       at += 8;

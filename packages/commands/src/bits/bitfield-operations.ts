@@ -28,7 +28,7 @@ export function* parseOperations(call: Call, readsOnly: boolean): TimeSlicedStep
   const steps: BitfieldOperation[] = [];
   let overflow: Overflow = 'wrap';
   const pace = new YieldPacer();
-  for (let at = 2; at < count; ) {
+  for (let at = 2; at < count;) {
     if (pace.shouldYield(0)) yield;
     const left = count - at - 1;
     if (call.isWord(at, 'overflow') && left >= 1) {

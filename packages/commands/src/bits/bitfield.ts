@@ -107,7 +107,7 @@ const bitfieldRo: CommandTableRow = {
  * Returns the key access that a BITFIELD call needs. One with only GET and OVERFLOW operations needs no write access.
  */
 function bitfieldAccess(args: CommandArgs): number {
-  for (let arg = 2; arg < args.count; ) {
+  for (let arg = 2; arg < args.count;) {
     const words = isKeywordArg(args, arg, 'get') ? 3 : 2;
     if ((words === 2 && !isKeywordArg(args, arg, 'overflow')) || arg + words > args.count)
       return KEY_READ_PERMISSION | KEY_WRITE_PERMISSION;

@@ -68,7 +68,7 @@ export class UnexpiredEntries<Entries extends RankIndexedEntries = FieldValueMap
 
   *#draw(random: () => number, count: number, visit: () => void): TimeSlicedSteps {
     const { map } = this;
-    for (let left = count; left > 0; ) {
+    for (let left = count; left > 0;) {
       map.cursor.seekRank(Math.floor(random() * map.count));
       if (this.isVisible()) {
         visit();

@@ -32,7 +32,7 @@ function* matchesOf(set: SortedSet | undefined, query: SearchQuery): Generator<M
   let work = 0;
   for (const cell of coveringCells(area)) {
     const [lowest, end] = scoreRangeOf(cell);
-    for (const members = set.from(set.countBelow(lowest, false)); members.next() && members.score < end; ) {
+    for (const members = set.from(set.countBelow(lowest, false)); members.next() && members.score < end;) {
       const { score } = members;
       const distanceM = distanceIfInsideArea(area, positionOfGeohashScore(score));
       if (++work % MEMBERS_PER_YIELD === 0) yield undefined;

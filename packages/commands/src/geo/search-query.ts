@@ -34,7 +34,7 @@ export class SearchQuery {
     this.#call = call;
     this.#set = set;
     const isSearch = form === 'geosearch' || form === 'geosearchstore';
-    for (let arg = this.#parseFixed(form); arg < call.args.count; ) {
+    for (let arg = this.#parseFixed(form); arg < call.args.count;) {
       const length =
         this.#parseCommon(arg) ||
         (isSearch ? this.#parseArea(arg) : 0) ||

@@ -106,7 +106,7 @@ export function encodeRegisters(registers: Uint8Array, maySparse: boolean): Uint
 function encodeSparse(registers: Uint8Array): Uint8Array | undefined {
   const value = withHeader(SPARSE, MAX_SPARSE_BYTES + 2);
   let at = HEADER_BYTES;
-  for (let index = 0; index < REGISTER_COUNT; ) {
+  for (let index = 0; index < REGISTER_COUNT;) {
     const register = registers[index] as number;
     const limit = register === 0 ? REGISTER_COUNT : Math.min(REGISTER_COUNT, index + MAX_REPEATS);
     const first = index;

@@ -92,7 +92,7 @@ export async function collectKeysOfPrefix(
   if (isInOnePartition(ringHost, db, positions))
     return collectRingSnapshot(call, ringHost, { ...positions, pattern, inNameOrder: true }, collector);
   const isWanted = keyFilterForSlotsLedByThisNode(ringHost, db);
-  for (const endMs = ringHost.ring.monotonicMs() + MAX_WALK_MS; ; ) {
+  for (const endMs = ringHost.ring.monotonicMs() + MAX_WALK_MS; ;) {
     const page =
       interruptionOfWalk(call, ringHost.ring, endMs) ??
       (await readNamePage(call, { prefix, isWanted, range, count: 4 * PAGE_KEYS }));

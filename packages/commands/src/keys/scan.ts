@@ -136,7 +136,7 @@ async function scanRing(
   const scope = isExact || isForScript ? undefined : scanScope?.of(call.db);
   const request = { bucket: call.db, level: scanConsistencyLevelOf(call), to, isWanted: scope, type, isExact };
   const isListed = (key: Uint8Array): boolean => isWanted(asked, key, 0, key.length);
-  for (const endMs = ring.monotonicMs() + MAX_WALK_MS; ; ) {
+  for (const endMs = ring.monotonicMs() + MAX_WALK_MS; ;) {
     const scanned = await ring.scan({ ...request, cursor: builder.cursor, count: builder.count });
     if (scanned.outcome === 'rejected') {
       if (isForScript && scanned.code !== 'bad-cursor') throw new TorcLimitError(SCAN_FAILED_ERROR);

@@ -111,7 +111,7 @@ function firstWaveKeys({ largestValueBytes }: Session): number {
 /** Removes the next batch to read, at most `size` keys, from the end of `left`, and returns it. */
 function takeWave(left: Keys[], size: number): Keys[] {
   const wave: Keys[] = [];
-  for (let room = size; room > 0 && left.length > 0; ) {
+  for (let room = size; room > 0 && left.length > 0;) {
     const { rangeId, picks } = left.at(-1) as Keys;
     wave.push(picks.length - 1 > room ? { rangeId, picks: [0, ...picks.splice(-room)] } : (left.pop() as Keys));
     room -= (wave.at(-1) as Keys).picks.length - 1;

@@ -69,7 +69,7 @@ function masterOf({ leaders, ring }: SlotHost, partition: number, replicas: read
 /** Yields a database's Redis Cluster slot ranges, split so that each range lies within one partition. */
 function* partitionsOf({ leaders, ring }: SlotHost, db: number): Iterable<SlotRange & { readonly partition: number }> {
   for (const { from, to, replicas } of ring.slots(db)) {
-    for (let first = from; first <= to; ) {
+    for (let first = from; first <= to;) {
       const partition = leaders.partitionAt(db, first * RING_POSITIONS_PER_SLOT);
       let next = first + 1;
       while (next <= to && leaders.partitionAt(db, next * RING_POSITIONS_PER_SLOT) === partition) next += 1;

@@ -68,7 +68,7 @@ export class Sorter {
   *#load(source: SortSource, first: number, count: number): TimeSlicedSteps<string[]> {
     this.#use(count * ITEM_BYTES);
     const elements: string[] = [];
-    for (const next = source.readFrom(first); elements.length < count; ) {
+    for (const next = source.readFrom(first); elements.length < count;) {
       const element = next();
       this.#use(element.length);
       elements.push(bytesAsText(element));

@@ -59,7 +59,7 @@ export function unsortedSetAsOperationInput(collection: Collection): SetOperatio
 export function* union({ inputs, aggregate }: SetOperationRequest, result: SetOperationOutput): TimeSlicedSteps {
   const pace = new YieldPacer();
   for (const { source, weight } of smallestFirst(inputs)) {
-    for (const members = source?.from(0); members?.next() === true; ) {
+    for (const members = source?.from(0); members?.next() === true;) {
       const { member } = members;
       const weighted = orZero(members.score * weight);
       const old = result.score(member);
@@ -79,7 +79,7 @@ export function* intersection(
     ...WeightedSetOperationInput[],
   ];
   const pace = new YieldPacer();
-  for (const members = source?.from(0); result.count < limit && members?.next() === true; ) {
+  for (const members = source?.from(0); result.count < limit && members?.next() === true;) {
     const { member } = members;
     let score: number | undefined = orZero(members.score * weight);
     for (let at = 0; at < others.length && score !== undefined; at += 1) {
@@ -97,7 +97,7 @@ export function* difference({ inputs }: SetOperationRequest, result: SetOperatio
   const [first, ...rest] = inputs.map(({ source }) => source);
   const others = rest.filter((source) => source !== undefined);
   const pace = new YieldPacer();
-  for (const members = first?.from(0); members?.next() === true; ) {
+  for (const members = first?.from(0); members?.next() === true;) {
     const { member } = members;
     let isKept = true;
     for (let at = 0; at < others.length && isKept; at += 1) {

@@ -103,7 +103,7 @@ function lexRanks(set: SortedSet, { min, max }: LexRange, window: RangeOrderAndL
  */
 function bisect(set: SortedSet, name: ByteSpan, includesEqual: boolean, visited: Map<number, ByteSpan>): number {
   let low = 0;
-  for (let high = set.count; low < high; ) {
+  for (let high = set.count; low < high;) {
     const middle = (low + high) >>> 1;
     const member = visited.get(middle) ?? set.moveTo(middle).member;
     visited.set(middle, member);

@@ -25,7 +25,7 @@ export function* mergeSortInSteps<Item>(
   const left = yield* mergeSortInSteps(items.slice(0, middle), compare);
   const right = yield* mergeSortInSteps(items.slice(middle), compare);
   const merged: Item[] = [];
-  for (let l = 0, r = 0; merged.length < items.length; ) {
+  for (let l = 0, r = 0; merged.length < items.length;) {
     const isLeft = r === right.length || (l < left.length && compare(left[l] as Item, right[r] as Item) <= 0);
     merged.push((isLeft ? left[l++] : right[r++]) as Item);
     if (merged.length % RUN_LENGTH === 0) yield;

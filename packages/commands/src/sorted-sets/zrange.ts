@@ -98,7 +98,7 @@ const zrangestore: CommandTableRow = {
       if (source === undefined) return;
       const { first, count } = resolveRangeToRanks(source, query.range, query);
       const pace = new YieldPacer();
-      for (const members = source.from(first); result.count < count && members.next(); ) {
+      for (const members = source.from(first); result.count < count && members.next();) {
         const { member, score } = members;
         result.set(member, score);
         if (pace.shouldYield(member.length)) yield;

@@ -87,7 +87,7 @@ const xtrim: CommandTableRow = {
   keySpecs: [{ flags: ['RW', 'delete'] }],
   ...timeSlicedCommandHandler(function* (call): TimeSlicedSteps {
     const trimming = new TrimOptions();
-    for (let arg = 2; arg < call.args.count; ) {
+    for (let arg = 2; arg < call.args.count;) {
       const next = trimming.parse(call.args, arg);
       arg = next > arg ? next : abortCommand(SYNTAX_ERROR);
     }

@@ -103,7 +103,7 @@ function parseDeletion(call: Call, firstOption: number): Deletion {
   let policy: EntryDeletionPolicy | undefined;
   let first = 0;
   let count = 0;
-  for (let arg = firstOption; arg < args.count; ) {
+  for (let arg = firstOption; arg < args.count;) {
     if (call.isWord(arg, 'ids') && arg + 1 < args.count) {
       first = arg + 2;
       count = parseSafeIntegerArg(args, arg + 1, INVALID_COUNT);

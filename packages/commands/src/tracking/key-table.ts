@@ -139,7 +139,7 @@ export class KeyTable<Client> {
   };
 
   #sweep(maxBytes: number): void {
-    for (let leftBytes = maxBytes; leftBytes > 0; ) {
+    for (let leftBytes = maxBytes; leftBytes > 0;) {
       const oldest = this.#backlog[0];
       if (oldest === undefined) return;
       const key = oldest.keys.next().value;

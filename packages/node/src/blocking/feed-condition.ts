@@ -69,7 +69,7 @@ export class FeedCondition {
   }
 
   covers(key: Uint8Array): boolean {
-    for (let low = 0, high = this.#prefixes.length; low < high; ) {
+    for (let low = 0, high = this.#prefixes.length; low < high;) {
       const middle = (low + high) >>> 1;
       const prefix = this.#prefixes[middle] as Uint8Array;
       const order = compareBytes(key, 0, Math.min(key.length, prefix.length), prefix, 0, prefix.length);

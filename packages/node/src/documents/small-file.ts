@@ -34,7 +34,7 @@ export async function replaceSmallFile(disk: Disk, name: string, bytes: Uint8Arr
   removeIfExists(disk, temporary);
   const file = disk.create(temporary, { replaces: name });
   try {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const written = await file.writeLater(bytes, at, bytes.length - at, at);
       if (written === 0) throw new DiskError('io', temporary, 'a write to the file stored 0 bytes');
       at += written;

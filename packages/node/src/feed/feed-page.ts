@@ -113,7 +113,7 @@ export function decodeFeedCursor(bytes: Uint8Array): FeedCursor | undefined {
     const [version, db, ids, places] = [reader.u8(), reader.varint(), reader.u32(), [] as FeedPlace[]];
     reader.require(version === 1 || version === 2, 'unknown version');
     const added = version === 2 && { checks: reader.u32(), scope: { selection: reader.u32(), rights: reader.u32() } };
-    for (let group = -1; !reader.isDone; ) {
+    for (let group = -1; !reader.isDone;) {
       const step = version === 1 || reader.accept(0) ? reader.varint() : 1;
       group += step;
       reader.require(step > 0 && group < SLOT_GROUP_COUNT, 'the logs are out of order');

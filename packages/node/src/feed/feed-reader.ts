@@ -95,7 +95,7 @@ export class FeedReader {
     const behind = open.filter(({ number, head }) => number < head.last);
     const { maxKeys, maxBytes } = this.#query;
     const examined = this.#examined;
-    for (let at = behind.length > 1 ? this.#deps.random.below(behind.length) : 0; behind.length > 0; ) {
+    for (let at = behind.length > 1 ? this.#deps.random.below(behind.length) : 0; behind.length > 0;) {
       const isFull = this.#keys >= maxKeys || this.#changes.end >= maxBytes;
       if (isFull || examined.entries >= MAX_EXAMINED.entries || examined.bytes >= MAX_EXAMINED.bytes) break;
       at %= behind.length;

@@ -130,7 +130,7 @@ export function writeChange(writer: ByteWriter, event: FeedEvent, key: Uint8Arra
 /** The keys refer to `changes`. */
 export function decodeChanges(changes: Uint8Array): FeedChange[] {
   const decoded: FeedChange[] = [];
-  for (const reader = new ByteReader('list of changes', changes); !reader.isDone; )
+  for (const reader = new ByteReader('list of changes', changes); !reader.isDone;)
     decoded.push({ event: reader.choice(FEED_EVENTS, 'event'), key: reader.raw(reader.varint()) });
   return decoded;
 }

@@ -196,7 +196,7 @@ export class FeedSpaceGuard {
       const totalBytes = (earlier?.totalBytes ?? 0) + Math.round(share * feed.sizeBytes);
       this.cuts.set(db, { db, beforeMs, totalBytes, askedMs: this.#deps.ports.clock.monotonicMs() });
     }
-    for (let [trimmed, idleChecks] = [0, 0]; idleChecks < 2; ) {
+    for (let [trimmed, idleChecks] = [0, 0]; idleChecks < 2;) {
       this.cut(db, beforeMs);
       await this.#sleep();
       const { heads } = await this.#read(() => this.#loadFeed(db));

@@ -43,7 +43,7 @@ export class CommandQueue {
   /** Returns the number of older commands. */
   #indexOf({ arrival }: QueuedCommand): number {
     let low = 0;
-    for (let high = this.#commands.length; low < high; ) {
+    for (let high = this.#commands.length; low < high;) {
       const middle = (low + high) >>> 1;
       if ((this.#commands[middle] as QueuedCommand).arrival < arrival) low = middle + 1;
       else high = middle;

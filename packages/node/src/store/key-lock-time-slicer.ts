@@ -57,7 +57,7 @@ export class KeyLockTimeSlicer {
    * end the generator and lose its progress, so each slice runs in `withLoaded`, where such a read blocks instead.
    */
   async run(steps: Steps): Promise<void> {
-    for (let isDone = false; !isDone; ) {
+    for (let isDone = false; !isDone;) {
       if (this.isSliceOver) await this.pause();
       isDone = this.#node.engine.withLoaded(() => this.slice(() => steps)) === undefined;
     }

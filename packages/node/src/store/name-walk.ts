@@ -112,7 +112,7 @@ export async function walkNames(
   };
   if (indexWaitMs !== undefined && solePositionOf(options) === undefined) engine.parts.keyIndex.start(db);
   for (;;) {
-    for (let flush; (flush = keyLocks.barrierOf(db)) !== undefined; ) await flush.waited;
+    for (let flush; (flush = keyLocks.barrierOf(db)) !== undefined;) await flush.waited;
     host.requireRunning();
     const { failure, window } = sourceOfNames(host, { ...options, range });
     const end = failure === undefined ? await walkSnapshot(host, { ...options, range }, window, visitOnce) : undefined;
@@ -183,7 +183,7 @@ async function walkCursor(
   const { key, header } = cursor;
   const wallMs = host.wallMs();
   let last: Uint8Array | undefined;
-  for (let nameBytes = 0, pausedAt = 0, expired = 0; ; ) {
+  for (let nameBytes = 0, pausedAt = 0, expired = 0; ;) {
     const code = cursor.next();
     if (code === CURSOR_NEEDS_DISK_READ) {
       await host.engine.provide(cursor);

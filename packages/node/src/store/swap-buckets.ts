@@ -127,7 +127,7 @@ function exchange({ engine, recordStore }: SwapDeps, pairs: readonly Pair<Engine
     }
     // Pages lie in the page bucket of their database, so they are copied. The write set limits their total size.
     const template = { type: type as HeadType, emptyHead: ByteRange.of(head), expiresAtMs };
-    for (const steps = copyPages(collection, writes.newCollection(key, template)); steps.next().done !== true; );
+    for (const steps = copyPages(collection, writes.newCollection(key, template)); steps.next().done !== true;);
   };
   recordStore.prepare();
   const writes = recordStore.writeSet();

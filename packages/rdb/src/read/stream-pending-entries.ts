@@ -50,7 +50,7 @@ export class StreamPendingEntries {
   assign(id: EntryId): PendingEntry {
     const assigned = (this.#assigned ??= new Uint8Array(this.#count));
     let low = 0;
-    for (let high = this.#count; low < high; ) {
+    for (let high = this.#count; low < high;) {
       const row = (low + high) >>> 1;
       const order = this.#compare(row, id);
       if (order === 0) {

@@ -74,7 +74,7 @@ export function* skipBloomFilter(input: RdbInput, isChunked: boolean): Resumable
   for (let left = yield* input.length(); left > 0; left -= 1) {
     yield* input.length();
     if (!isChunked) yield* input.string();
-    for (let leftBytes = isChunked ? yield* input.length() : 0; leftBytes > 0; ) {
+    for (let leftBytes = isChunked ? yield* input.length() : 0; leftBytes > 0;) {
       const { length } = yield* input.string();
       if (length === 0) throw new CodecError('a Bloom filter has an empty or oversized chunk');
       leftBytes -= length;

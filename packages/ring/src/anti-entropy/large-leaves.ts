@@ -36,7 +36,7 @@ export async function differingKeyRangesOfLeaf(
   const { digests, request, rangeBytes } = comparison;
   const to = leaf.to as Uint8Array;
   const parts: KeyRange[] = [];
-  for (let { from } = leaf; compareKeys(from, to) < 0; ) {
+  for (let { from } = leaf; compareKeys(from, to) < 0;) {
     const own = await digests.divide(from, to, rangeBytes, request);
     if (own === undefined) return undefined;
     const reply = await comparison.ask(own.bounds);

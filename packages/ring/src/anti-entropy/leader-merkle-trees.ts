@@ -179,7 +179,7 @@ export class LeaderMerkleTrees {
     root: PeerReply | NoReplyReason,
   ): Promise<number[] | undefined> {
     const descent = new MerkleTreeDiffDescent(tree);
-    for (let reply = root; typeof reply !== 'string' && reply.kind === 'tree-nodes'; ) {
+    for (let reply = root; typeof reply !== 'string' && reply.kind === 'tree-nodes';) {
       descent.receiveChildren(reply.nodes);
       const nodes = descent.nodesToExpand;
       if (nodes.length > 0) {

@@ -54,7 +54,7 @@ export class MergedReplicaAndHintRecords {
    */
   addList(list: Uint8Array): EngineKey[] {
     const keys: EngineKey[] = [];
-    for (const reader = new ChangeListReader(list); reader.next(); ) {
+    for (const reader = new ChangeListReader(list); reader.next();) {
       const key = new EngineKey().pointAtEncoded(list, reader.keyStart, reader.keyEnd);
       keys.push(key);
       if (!reader.isAbsent) this.add(key, decodeRecord(list, reader.keyEnd, reader.end));

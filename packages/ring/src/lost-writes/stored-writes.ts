@@ -71,7 +71,7 @@ export class StoredWrites {
 
   writesIn(partition: number, changes: Uint8Array): CheckedWrite[] {
     const writes: CheckedWrite[] = [];
-    for (const reader = new ChangeListReader(changes); reader.next(); ) {
+    for (const reader = new ChangeListReader(changes); reader.next();) {
       const key = changes.slice(reader.keyStart, reader.keyEnd);
       if (reader.isRange || reader.isAbsent || !this.#isCheckedKeyOf(partition, key)) continue;
       writes.push(...this.#visibleWritesOf(key, decodeRecord(changes, reader.keyEnd, reader.end)));

@@ -315,7 +315,7 @@ export class CommandCoordinator {
 
   /** Starts as many of the requests behind one that has just started as can go with it. */
   #startSuccessors({ next }: RoutedRequest): void {
-    for (let later = next; later !== undefined && this.#startWithPrevious(later); ) later = later.next;
+    for (let later = next; later !== undefined && this.#startWithPrevious(later);) later = later.next;
   }
 
   /** Starts a request in the same way as its predecessor. Returns false if it must wait until that one has ended. */

@@ -140,7 +140,7 @@ export class DirectHintWriter implements DirectHintWriterApi {
 /** A command may also log other entries, such as the key count of a flush mark. They are no part of its hint. */
 function copyEntryOf(key: EngineKey, range: RecordChangesByteRange): Pick<Hint, 'changes' | 'stamp'> | undefined {
   const list = recordChangesInByteRange(range);
-  for (const entry = new ChangeListReader(list); entry.next(); ) {
+  for (const entry = new ChangeListReader(list); entry.next();) {
     const { keyStart, keyEnd, end } = entry;
     if (readBucketFromKeyPrefix(list, keyStart) !== key.bucket) continue;
     if (!equalBytes(list, keyStart + KEY_PREFIX_BYTES, keyEnd, key.bytes, key.start, key.end)) continue;

@@ -13,15 +13,7 @@ import { InvariantError } from '@torc/base/assert';
  * - `ended`: its outcome is decided.
  */
 export type RequestState =
-  | 'ready'
-  | 'following'
-  | 'held'
-  | 'awaiting-hints'
-  | 'deferred'
-  | 'sent'
-  | 'answered'
-  | 'leaderless'
-  | 'ended';
+  'ready' | 'following' | 'held' | 'awaiting-hints' | 'deferred' | 'sent' | 'answered' | 'leaderless' | 'ended';
 
 /**
  * The successors of each state. The type requires a row for every state, and that each row but the last allows the

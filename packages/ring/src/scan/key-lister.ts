@@ -42,7 +42,7 @@ export interface KeyScanDeps extends SourceDeps {
 
 export async function listKeys(deps: KeyScanDeps, ask: ListKeysRequest, deadlineMs: number): Promise<ReplyBody> {
   const { node } = deps;
-  for (let flush; (flush = node.keyLocks.barrierOf(ask.bucket)) !== undefined; ) await flush.waited;
+  for (let flush; (flush = node.keyLocks.barrierOf(ask.bucket)) !== undefined;) await flush.waited;
   const check = new SourceCheck(deps, ask);
   if (!check.begin()) return NOT_HERE;
   const answer = await node.whileOpen(readPage(deps, ask, deadlineMs));

@@ -36,7 +36,7 @@ export class RingCount {
     if (!check.isHere) return NOT_HERE;
     if (!this.#isFlushPending(ask) && node.slotCensus.countOf(scope) === undefined)
       await Promise.race([node.whileOpen(node.slotCensus.take(scope)), sleep(clock, SOURCE_WAIT_MS)]);
-    for (let flush; (flush = node.keyLocks.barrierOf(db)) !== undefined; ) await flush.waited;
+    for (let flush; (flush = node.keyLocks.barrierOf(db)) !== undefined;) await flush.waited;
     node.engine.commitNow();
     if (!check.begin()) return NOT_HERE;
     if (this.#isFlushPending(ask)) return refusalReply('no-index', 'the counts still include flushed keys');

@@ -91,7 +91,7 @@ export class RingSnapshots {
     if (!check.isHere) return NOT_HERE;
     if (this.#waiting.size >= MAX_LISTINGS) return TOO_MANY;
     if (ask.awaitsIntents && !ask.fromAnyReplica && !(await this.#drainIntents(ask))) return HAS_INTENT;
-    for (let flush; (flush = node.keyLocks.barrierOf(ask.bucket)) !== undefined; ) await flush.waited;
+    for (let flush; (flush = node.keyLocks.barrierOf(ask.bucket)) !== undefined;) await flush.waited;
     if (!check.begin()) return NOT_HERE;
     return check.partitions.length === 1 ? new SnapshotListing(this.#deps, ask, check) : SEVERAL_PARTITIONS;
   }

@@ -123,7 +123,7 @@ export class KeyChangeSubscription {
     const listener = this.#listener;
     if (listener === undefined) return true;
     if (reset !== undefined) this.#reset(reset);
-    for (const entry = new EntryReader(body); entry.next(); ) {
+    for (const entry = new EntryReader(body); entry.next();) {
       const client = entry.node === ring.actor ? router.clientOf(entry.count) : 0;
       if (entry.db === SCRIPT_READ) listener.readByScript(entry, client);
       else listener.changed(entry.db, entry, client);

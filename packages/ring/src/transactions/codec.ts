@@ -60,8 +60,7 @@ export interface BatchResponse {
 
 /** The primary's answer to the client's node. It is also the reply that is kept for a retry. */
 export type CommandOutcome =
-  | Refused
-  | { readonly type: 'ran'; readonly writtenSlots: readonly SlotId[]; readonly result: Uint8Array };
+  Refused | { readonly type: 'ran'; readonly writtenSlots: readonly SlotId[]; readonly result: Uint8Array };
 
 export class Encoding<T> {
   readonly #field: FieldCodec<T>;

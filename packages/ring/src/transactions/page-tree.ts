@@ -24,7 +24,7 @@ export class PageTree {
   missingNear(start: number, count: number): number[] {
     const found: number[] = [];
     this.#collect(start, found, count);
-    for (let page = start; page !== HEAD && found.length < count; ) {
+    for (let page = start; page !== HEAD && found.length < count;) {
       const parent = this.#parents.get(page) ?? HEAD;
       const siblings = this.#children.get(parent) ?? [];
       const at = siblings.indexOf(page);

@@ -14,7 +14,7 @@ import { logPositionAt, ReplicaStoreWorld, partitionOf } from '../support/replic
 function keysIn(changes: Uint8Array | undefined): string[] {
   const found: string[] = [];
   if (changes === undefined) return ['still loading'];
-  for (const reader = new ChangeListReader(changes); reader.next(); ) {
+  for (const reader = new ChangeListReader(changes); reader.next();) {
     const key = String.fromCharCode(...changes.subarray(reader.keyStart + KEY_PREFIX_BYTES, reader.keyEnd));
     if (!reader.isRange) found.push(reader.isAbsent ? `no ${key}` : key);
   }

@@ -27,7 +27,7 @@ test('version 1 of the format is still written and understood', async () => {
   for (const key of ['a', 'b']) world.write(key, 'old');
   await world.turn();
   const texts: string[] = [];
-  for (const reader = new ChangeListReader(fixture); reader.next(); ) {
+  for (const reader = new ChangeListReader(fixture); reader.next();) {
     const key = new EngineKey().pointAtEncoded(fixture, reader.keyStart, reader.keyEnd);
     new LocalRecordOverwriter(world.node.engine).put(key, fixture, reader.keyEnd, reader.end);
     texts.push(keyText(fixture.subarray(reader.keyStart, reader.keyEnd)));

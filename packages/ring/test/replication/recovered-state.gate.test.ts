@@ -33,7 +33,7 @@ function keysOf(world: ReplicaStoreWorld): string[] {
   assert.ok(found !== undefined);
   return found.backlog.flatMap(({ changes }) => {
     const keys: string[] = [];
-    for (const reader = new ChangeListReader(changes); reader.next(); )
+    for (const reader = new ChangeListReader(changes); reader.next();)
       keys.push(String.fromCharCode(...changes.subarray(reader.keyStart + KEY_PREFIX_BYTES, reader.keyEnd)));
     return keys;
   });

@@ -12,7 +12,7 @@ test('a scan page omits no key, and exceeds its size limits only if all its keys
   await fc.assert(
     fc.property(cursors, fc.integer({ min: 1, max: 40 }), fc.integer({ min: 1, max: 400 }), (all, keys, bytes) => {
       const entries = all.map((cursor, n) => ({ cursor, key: Buffer.from(`key ${n}`) }));
-      for (let from = 0; from < END_CURSOR; ) {
+      for (let from = 0; from < END_CURSOR;) {
         const page = new KeyPage(keys, bytes);
         for (const { cursor, key } of entries) if (cursor >= from && cursor < page.next) page.add(cursor, key);
         const shown = page.finish();

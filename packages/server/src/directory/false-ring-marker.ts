@@ -18,7 +18,7 @@ export function markFalseRing(disk: Disk, reason: string): void {
   const bytes = asciiBytes(`${reason}\n`);
   try {
     const file = disk.create(MARKER_FILE);
-    for (let at = 0; at < bytes.length; ) at += file.writeNow(bytes, at, bytes.length - at, at);
+    for (let at = 0; at < bytes.length;) at += file.writeNow(bytes, at, bytes.length - at, at);
     file.syncNow();
     file.close();
     disk.syncDirectory('');

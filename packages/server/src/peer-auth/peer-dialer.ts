@@ -155,7 +155,7 @@ export class PeerDialer {
     const keys =
       method === 'password' ? password?.keysOfferedTo(place.node).slice(0, MAX_PASSWORD_KEYS) : secrets?.value;
     const handshake = new DialerHandshake(opening, { secrets: keys ?? [], ...certified });
-    for (let next = handshake.firstLine; ; ) {
+    for (let next = handshake.firstLine; ;) {
       socket.write(`${next}\n`);
       const line = await readLine(socket, MAX_HANDSHAKE_LINE_BYTES);
       if (line === undefined) throw closedError(place);

@@ -15,5 +15,4 @@ export interface JobRequest {
 }
 
 export type JobReply =
-  | { readonly id: number; readonly output: Uint8Array }
-  | { readonly id: number; readonly failure: JobFailure };
+  { readonly id: number; readonly output: Uint8Array } | { readonly id: number; readonly failure: JobFailure };

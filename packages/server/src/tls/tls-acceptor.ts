@@ -8,8 +8,7 @@ import { describeTlsError } from './describe-tls-error.ts';
 export type ClientAuthMode = 'yes' | 'no' | 'optional';
 
 export type HandshakeOutcome =
-  | { readonly socket: TLSSocket; readonly hasCertificate: boolean }
-  | { readonly problem: string };
+  { readonly socket: TLSSocket; readonly hasCertificate: boolean } | { readonly problem: string };
 
 /** Restricts the protocol versions and ciphers. */
 export type TlsAlgorithms = Pick<SecureContextOptions, 'minVersion' | 'maxVersion' | 'ciphers'>;

@@ -56,7 +56,7 @@ function run(
   const sides = [dials, acceptorOf(acceptor)] as const;
   const verdicts = ['waits', 'waits'];
   const lines: string[] = [];
-  for (let line: string | undefined = dials.firstLine; line !== undefined; ) {
+  for (let line: string | undefined = dials.firstLine; line !== undefined;) {
     const hearer = lines.push(line) % 2 === 1 ? 1 : 0;
     const step: HandshakeStep = sides[hearer].receive(meddle(line, lines.length - 1));
     verdicts[hearer] = verdictOf(step);

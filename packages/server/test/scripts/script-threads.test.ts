@@ -28,7 +28,7 @@ async function run(
 ): Promise<{ readonly reply: string; readonly waits: number }> {
   const worker = start(source);
   let waits = 0;
-  for (let next = worker.next(); ; ) {
+  for (let next = worker.next(); ;) {
     if (next instanceof Promise) waits += 1;
     const step = await next;
     assert.ok(step !== undefined && step.kind !== 'limit');

@@ -195,7 +195,7 @@ class ChainBuilder {
 
   #chainFrom(root: ReadsAndWritesOfValue): ReadsAndWritesOfValue[] {
     const chain: ReadsAndWritesOfValue[] = [];
-    for (let facts: ReadsAndWritesOfValue | undefined = root; facts !== undefined; ) {
+    for (let facts: ReadsAndWritesOfValue | undefined = root; facts !== undefined;) {
       chain.push(facts);
       if (facts.replacers.length > 1) {
         const ids = facts.replacers.map(({ operation }) => `#${operation?.id}`).join(' and ');

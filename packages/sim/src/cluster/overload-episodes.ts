@@ -120,7 +120,7 @@ export class OverloadEpisodes {
 
   /** The backlog may drain slowly, but it must not stall. */
   async #awaitBacklog(load: OpenLoopLoad): Promise<void> {
-    for (let before = Infinity; load.pendingCount > 0 && load.pendingCount < before; ) {
+    for (let before = Infinity; load.pendingCount > 0 && load.pendingCount < before;) {
       before = load.pendingCount;
       await load.drain(RECOVERY_MS);
     }

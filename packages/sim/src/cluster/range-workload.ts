@@ -91,7 +91,7 @@ export class RangeWorkload {
     const invoked = this.#log.now();
     const keys: string[] = [];
     let { min = '-', max = '+' } = listing;
-    for (let failures = 0; failures < MAX_FAILURES; ) {
+    for (let failures = 0; failures < MAX_FAILURES;) {
       const args = [
         'TORC.RANGE',
         prefix,

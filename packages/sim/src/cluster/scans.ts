@@ -42,7 +42,7 @@ export async function scanDatabase(
   const invoked = log.now();
   const keys = new Set<string>();
   const count = random.pick(['3', '10', '100']);
-  for (let cursor = '0', failures = 0; failures < MAX_FAILURES; ) {
+  for (let cursor = '0', failures = 0; failures < MAX_FAILURES;) {
     const at = random.pick(world.members);
     const connection = at.member && at.connect();
     const step = { args: ['SCAN', cursor, 'COUNT', count], parse: parsePage };

@@ -57,7 +57,7 @@ class PlanShrinker {
   }
 
   async run(): Promise<ShrinkResult> {
-    for (let before = ''; before !== JSON.stringify(this.#plan) && this.#budget.left > 0; ) {
+    for (let before = ''; before !== JSON.stringify(this.#plan) && this.#budget.left > 0;) {
       before = JSON.stringify(this.#plan);
       if (this.#plan.workload.eviction !== undefined)
         await this.#try(withWorkload(this.#plan, { eviction: undefined }));

@@ -50,7 +50,7 @@ export class OpenLoopLoad {
   /** Offers requests for a time. Like the next two methods, it counts those that have ended since the last call. */
   async offer(perSecond: number, durationMs: number): Promise<LoadCounts> {
     const beganMs = this.#target.nowMs();
-    for (let offered = 0, elapsedMs = 0; elapsedMs < durationMs; ) {
+    for (let offered = 0, elapsedMs = 0; elapsedMs < durationMs;) {
       await this.#target.sleep(TICK_MS);
       elapsedMs = this.#target.nowMs() - beganMs;
       for (; offered < (perSecond * elapsedMs) / 1000; offered += 1) this.#send();
@@ -71,7 +71,7 @@ export class OpenLoopLoad {
   /** Waits for the pending requests. Queued jobs are stored data, not waiting commands, so each has its own timeout. */
   async drain(timeoutMs: number): Promise<LoadCounts> {
     const beganMs = this.#target.nowMs();
-    for (let sinceMs = beganMs; this.#pendingCount > 0 && this.#target.nowMs() < sinceMs + timeoutMs; ) {
+    for (let sinceMs = beganMs; this.#pendingCount > 0 && this.#target.nowMs() < sinceMs + timeoutMs;) {
       const before = this.#pendingCount;
       await this.#target.sleep(TICK_MS);
       if (this.#workload.runWorker !== undefined && this.#pendingCount < before) sinceMs = this.#target.nowMs();

@@ -279,7 +279,7 @@ export class StorageEngineRun {
   async #scan(engine: Engine, held: HeldSnapshot, entries: number, settle: RunUntilPromiseSettles): Promise<void> {
     const { cursor, shown } = held;
     const none = new Uint8Array(0);
-    for (let left = entries; left > 0 && !held.ended; ) {
+    for (let left = entries; left > 0 && !held.ended;) {
       const code = held.begun ? cursor.next() : cursor.seek(none, 0, 0);
       if (code === CURSOR_NEEDS_DISK_READ) {
         await settle(engine.provide(cursor));

@@ -66,15 +66,7 @@ export interface SingleNodeCrashRunResult {
  * named kind of file.
  */
 export type NodeActivityAtCrash =
-  | 'flush'
-  | 'compact'
-  | 'scrub'
-  | 'remove'
-  | 'start'
-  | 'manifest'
-  | 'log'
-  | 'directory'
-  | 'other';
+  'flush' | 'compact' | 'scrub' | 'remove' | 'start' | 'manifest' | 'log' | 'directory' | 'other';
 
 const MAX_INCARNATIONS = 60;
 

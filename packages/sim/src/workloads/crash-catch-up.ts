@@ -95,7 +95,7 @@ async function inTurn(
   { random, world }: SmallRingFixture,
   act: (member: SimMember) => Promise<void> | void,
 ): Promise<void> {
-  for (const left = [...world.members]; left.length > 0; ) {
+  for (const left = [...world.members]; left.length > 0;) {
     for (const member of left.splice(random.below(left.length), 1)) await act(member);
     await world.pass(random.pick(GAPS_MS));
   }

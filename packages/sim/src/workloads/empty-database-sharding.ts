@@ -138,7 +138,7 @@ class EmptyShardingWorkload {
   /** Repeats a request until it succeeds. Returns `undefined` if it has not after a few seconds. */
   async #retry(request: SimRequest): Promise<RequestResult | undefined> {
     const world = this.#world;
-    for (const deadlineMs = world.scheduler.nowMs() + 15_000; world.scheduler.nowMs() < deadlineMs; ) {
+    for (const deadlineMs = world.scheduler.nowMs() + 15_000; world.scheduler.nowMs() < deadlineMs;) {
       const at = this.#anyMember();
       const answer = at.member === undefined ? undefined : await at.ask(request);
       if (answer?.outcome === 'applied') return answer;

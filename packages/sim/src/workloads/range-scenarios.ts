@@ -6,8 +6,7 @@ import { TransactionRing, UNSHARDED_DB } from './transaction-ring.ts';
 const FAILOVER_MS = 3000;
 
 export type RangeScenarioName =
-  | 'one source has more than its share'
-  | 'a source is deposed while it waits for its index';
+  'one source has more than its share' | 'a source is deposed while it waits for its index';
 
 const RANGE_SCENARIOS: Readonly<Record<RangeScenarioName, (ring: TransactionRing) => Promise<void>>> = {
   async 'one source has more than its share'(ring) {

@@ -16,7 +16,7 @@ export function filledBytes(length: number, value: number): Uint8Array {
 
 /** Writes all of `bytes`, retrying after short writes. */
 export function writeFully(file: DiskFile, bytes: Uint8Array, position: number): void {
-  for (let done = 0; done < bytes.length; ) done += file.writeNow(bytes, done, bytes.length - done, position + done);
+  for (let done = 0; done < bytes.length;) done += file.writeNow(bytes, done, bytes.length - done, position + done);
 }
 
 export function contents(disk: Disk, path: string): Uint8Array {

@@ -119,7 +119,7 @@ export function copyEntryHeadersAndKeys(
   at: number,
 ): number {
   let to = at;
-  for (let from = start; from < end; ) {
+  for (let from = start; from < end;) {
     const length = ENTRY_HEADER_BYTES + (entries.getUint32(from, true) & 0xffffff);
     if (to + length <= into.roomBytes) {
       copyBetweenDataViews(entries, from, from + length, into.words, to);

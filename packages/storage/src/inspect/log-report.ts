@@ -121,7 +121,7 @@ function endOf(
   const { bytes, header } = reader;
   if (countedBytes !== undefined) return endBytes === countedBytes ? 'followed' : 'damaged';
   if (cleanEnd?.segment === header.number && cleanEnd.endBytes !== endBytes) return 'damaged';
-  for (let from = endBytes - 8; ; ) {
+  for (let from = endBytes - 8; ;) {
     const next = reader.resync(from, bytes.length, 0);
     if (next === undefined) break;
     if (next.frame.synced > endBytes) return 'damaged';

@@ -56,7 +56,7 @@ async function write(
     return new TableWriter(ports, { ...file, path: temporaryTableName(file.number) }, job.settings);
   }, job.targetBytes ?? Number.POSITIVE_INFINITY);
   try {
-    for (let at = 0; at < refs.length; ) {
+    for (let at = 0; at < refs.length;) {
       const { next, bytes } = addPiece(output, chunks, refs, at, pace.pieceBytes(MAX_PIECE_BYTES));
       at = next;
       if (at < refs.length) await pace.throttle(bytes);

@@ -54,7 +54,7 @@ export async function nameFileJob(
     writer = new TableWriter(ports, { ...id, path }, { ...job.settings, filterBitsPerKey: 0 });
     do {
       await collect(cursor, sorter, pace, probe.planted('names-omit-tombstones'));
-      for (const steps = sorter.sort(); steps.next().done !== true; ) await pace.throttle(0);
+      for (const steps = sorter.sort(); steps.next().done !== true;) await pace.throttle(0);
       await write(sorter, writer, pace);
       if (sorter.limit !== undefined) probe.reached('names-sorted-in-passes');
     } while (sorter.beginNextPass());

@@ -82,7 +82,7 @@ export class NameSorter {
   *sort(): Generator<void, void, void> {
     for (let at = 0; at < this.count; at += 1) this.#order[at] = at;
     const pending = [{ low: 0, high: this.count, depth: 0 }];
-    for (let handled = 0, group; (group = pending.pop()) !== undefined; ) {
+    for (let handled = 0, group; (group = pending.pop()) !== undefined;) {
       const { low, high } = group;
       const depth = this.#firstDifference(low, high, group.depth);
       this.#sortByDigit(low, high, depth);
@@ -154,7 +154,7 @@ export class NameSorter {
     for (let place = low + 1; place < high && shared > depth; place += 1) {
       const start = this.#startOf(this.#indexAt(place)) + NAME_AT;
       const maxShared = Math.min(shared, this.#startOf(this.#indexAt(place) + 1) - start);
-      for (shared = depth; shared < maxShared && bytes[first + shared] === bytes[start + shared]; ) shared += 1;
+      for (shared = depth; shared < maxShared && bytes[first + shared] === bytes[start + shared];) shared += 1;
     }
     return shared;
   }

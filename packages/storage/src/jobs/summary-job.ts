@@ -46,7 +46,7 @@ function writeIfPossible(disk: Disk, path: string, bytes: Uint8Array): void {
   try {
     const file = disk.create(path);
     try {
-      for (let at = 0; at < bytes.length; ) at += file.writeNow(bytes, at, bytes.length - at, at);
+      for (let at = 0; at < bytes.length;) at += file.writeNow(bytes, at, bytes.length - at, at);
       file.syncNow();
     } finally {
       file.close();

@@ -108,7 +108,7 @@ export class NameWindow {
     const { blocks, tables } = engine.parts;
     const range = keyRangeOfBucket(this.db);
     const cursor = new BoundedCursor(new TableCursor(table, blocks.keysOnly, placed.holes), range, placed.holes);
-    for (let count = 0; !tables.isClosed(); ) {
+    for (let count = 0; !tables.isClosed();) {
       const code: CursorResultCode = count === 0 ? cursor.seek(range.from, 0, range.from.length) : cursor.next();
       if (code === CURSOR_AT_END) return true;
       if (code === CURSOR_NEEDS_DISK_READ) await engine.provide(cursor);

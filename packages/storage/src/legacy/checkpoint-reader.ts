@@ -104,7 +104,7 @@ class CheckpointReader {
 function salvageCheckpoint(disk: Disk, path: string, from: number, sink: EntrySink): void {
   if (from < FILE_HEADER_BYTES) return;
   const reader = LogReader.open(disk, path, 'checkpoint');
-  for (let at = from; ; ) {
+  for (let at = from; ;) {
     const next = reader.resync(at, reader.bytes.length, 0);
     if (next === undefined) return;
     reader.deliver(next.offset, next.frame, sink);

@@ -114,7 +114,7 @@ function writeLastSegment(disk: Disk, segment: number, to: string): CleanShutdow
   sealFrame(bytes, FILE_HEADER_BYTES, fields, seed);
   const file = disk.create(to);
   try {
-    for (let at = 0; at < bytes.length; ) at += file.writeNow(bytes, at, bytes.length - at, at);
+    for (let at = 0; at < bytes.length;) at += file.writeNow(bytes, at, bytes.length - at, at);
     file.syncNow();
   } finally {
     file.close();

@@ -203,7 +203,7 @@ function withoutNewer(values: LiveKeys, engine: Engine, rank: number): ReadonlyM
 }
 
 function* keysOf({ keys }: LiveKeys): Generator<Uint8Array> {
-  for (let at = 0; at < keys.end; ) {
+  for (let at = 0; at < keys.end;) {
     const key = keys.bytes.subarray(at + 4, at + 4 + readU32(keys.bytes, at));
     yield key;
     at += 4 + key.length;
@@ -235,7 +235,7 @@ async function valuesOf(
 ): Promise<LiveKeys> {
   const values: LiveKeys = { count: 0, changes: new Map(), keys: new ByteWriter() };
   let [hasBegun, turnBytes] = [false, 0];
-  for (let code = cursor.seek(from, 0, from.length); code !== CURSOR_AT_END; ) {
+  for (let code = cursor.seek(from, 0, from.length); code !== CURSOR_AT_END;) {
     if (code === CURSOR_NEEDS_DISK_READ) {
       await engine.provide(cursor);
       code = hasBegun ? cursor.next() : cursor.seek(from, 0, from.length);

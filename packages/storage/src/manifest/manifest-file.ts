@@ -195,7 +195,7 @@ export class ManifestFile {
   }
 
   #writeNow(bytes: Uint8Array): void {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const written = this.#file.writeNow(bytes, at, bytes.length - at, this.#endBytes + at);
       at = this.#continueShortWrites ? at + written : bytes.length;
     }
@@ -203,7 +203,7 @@ export class ManifestFile {
   }
 
   async #writeLater(bytes: Uint8Array): Promise<void> {
-    for (let at = 0; at < bytes.length; ) {
+    for (let at = 0; at < bytes.length;) {
       const written = await this.#file.writeLater(bytes, at, bytes.length - at, this.#endBytes + at);
       at = this.#continueShortWrites ? at + written : bytes.length;
     }

@@ -114,7 +114,7 @@ export class ManifestScan {
    * error is returned, if a later valid frame says that the file had already been synced past that offset.
    */
   #damageAt(endBytes: number): DamageError | undefined {
-    for (let from = endBytes - 8; ; ) {
+    for (let from = endBytes - 8; ;) {
       const next = this.#reader.resync(from, this.fileBytes, 0);
       if (next === undefined) return undefined;
       if (next.frame.synced > endBytes) {

@@ -68,7 +68,7 @@ class RangeList {
   removeAround(bytes: Uint8Array, start: number, end: number): void {
     const { scope } = this;
     if (scope?.includes(readBucketFromKeyPrefix(bytes, start), readU32BigEndian(bytes, start + 2)) === false) return;
-    for (let at; (at = this.find(bytes, start, end)) >= 0; ) this.ranges.splice(at, 1);
+    for (let at; (at = this.find(bytes, start, end)) >= 0;) this.ranges.splice(at, 1);
   }
 
   /** Replaces the ranges with which it shares more than an end. */

@@ -103,7 +103,7 @@ export class TableSummary {
     const mark = markOf(key, keyStart, keyEnd, bytes[at + SHIFT] as number, readU53(bytes, at + BASE));
     // The last block has no mark, because the top index has shown that the key is not above its separator.
     let low = 0;
-    for (let high = readU32(bytes, at + BLOCKS) - 1; low < high; ) {
+    for (let high = readU32(bytes, at + BLOCKS) - 1; low < high;) {
       const middle = (low + high) >>> 1;
       const blockMark = readU32(bytes, wordsAt + 4 * middle) >>> sizeBits;
       if (blockMark === mark) return false;

@@ -39,7 +39,7 @@ export function firstKeyOutsideRanges(ranges: readonly KeyRange[], key: Uint8Arr
 export function subtractRanges(ranges: readonly KeyRange[], within: KeyRange): KeyRange[] {
   const parts: KeyRange[] = [];
   const isWithin = (key: Uint8Array): boolean => within.to === undefined || compareKeys(key, within.to) < 0;
-  for (let from = firstKeyOutsideRanges(ranges, within.from); from !== undefined && isWithin(from); ) {
+  for (let from = firstKeyOutsideRanges(ranges, within.from); from !== undefined && isWithin(from);) {
     const start = from;
     const next = ranges.find((range) => compareKeys(range.from, start) > 0 && isWithin(range.from));
     parts.push(keyRangeOf(from, next?.from ?? within.to));

@@ -16,7 +16,7 @@ function copyOf(world: World, name: string): World {
     from.readNow(bytes, 0, bytes.length, 0);
     from.close();
     const to = copy.disk.create(file);
-    for (let at = 0; at < bytes.length; ) at += to.writeNow(bytes, at, bytes.length - at, at);
+    for (let at = 0; at < bytes.length;) at += to.writeNow(bytes, at, bytes.length - at, at);
     to.syncNow();
     to.close();
   }

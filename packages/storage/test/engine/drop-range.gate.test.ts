@@ -145,7 +145,7 @@ test('an open snapshot still sees a range that was dropped after it was taken', 
   await world.scheduler.settle(engine.dropRanges([{ range: BUCKET_1, isDue: () => true }]));
   const cursor = snapshot.cursor(BUCKET_1);
   let seen = 0;
-  for (let code = cursor.seek(BUCKET_1.from, 0, 2); code !== 0; ) {
+  for (let code = cursor.seek(BUCKET_1.from, 0, 2); code !== 0;) {
     if (code === 2) {
       await world.scheduler.settle(engine.provide(cursor));
       code = seen === 0 ? cursor.seek(BUCKET_1.from, 0, 2) : cursor.next();

@@ -63,7 +63,7 @@ class SmallDisk {
 
   /** Writes new values until they are refused for some seconds. */
   async fill(): Promise<void> {
-    for (let refused = 0; refused < 8; ) {
+    for (let refused = 0; refused < 8;) {
       if (await this.write(this.next, VALUE)) refused = 0;
       else {
         refused += 1;

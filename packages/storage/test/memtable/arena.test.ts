@@ -53,7 +53,7 @@ test('walking the arena chunks up to their used length finds every allocation ex
   }
   const met: number[] = [];
   for (const [number, chunk] of arena.chunks.entries()) {
-    for (let at = FIRST_ENTRY_OFFSET; at < arena.filledBytes(number); ) {
+    for (let at = FIRST_ENTRY_OFFSET; at < arena.filledBytes(number);) {
       const length = new DataView(chunk.buffer).getUint32(at);
       met.push(length);
       at += length;

@@ -54,7 +54,7 @@ test('the example table in the format document can be read back', () => {
   const world = new World();
   const bytes = bytesOfExample();
   const file = world.disk.create(TABLE_PATH);
-  for (let at = 0; at < bytes.length; ) at += file.writeNow(bytes, at, bytes.length - at, at);
+  for (let at = 0; at < bytes.length;) at += file.writeNow(bytes, at, bytes.length - at, at);
   const table = openTable(world.disk);
   const source = new EvictingBlockSource(new SimRandom(1), 0);
   for (const { key, record } of ENTRIES) {

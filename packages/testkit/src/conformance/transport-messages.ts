@@ -178,7 +178,7 @@ export const MESSAGE_DELIVERY_CASES: readonly ConformanceCase<TransportFixture>[
       expectEqual(`${near.connection.kind} ${far.connection.kind}`, 'bulk bulk', 'kinds of the first');
       expectEqual(`${urgent.connection.kind} ${taken[1]?.connection.kind}`, 'urgent urgent', 'kinds of the second');
       const backlog: Uint8Array[] = [];
-      for (let result = 'sent'; result === 'sent'; ) {
+      for (let result = 'sent'; result === 'sent';) {
         expect(backlog.length < 10_000, 'a queue that never is slow');
         const message = pseudoRandomBytes(4096, backlog.length + 1);
         result = near.send(message);

@@ -87,7 +87,7 @@ async function runLoadWithFaults(cast: RunParts, options: NemesisOptions): Promi
     trouble.struck >= troubles &&
     ordered.answeredCalls >= 4 * writes &&
     Math.min(...plainWrites()) >= writes;
-  for (let left = seconds; left > 0 || (!isEnough() && left > -9 * seconds); ) {
+  for (let left = seconds; left > 0 || (!isEnough() && left > -9 * seconds);) {
     await sleep((left > 0 ? Math.min(left, 5) : 1) * 1000);
     left = seconds - (performance.now() - beganMs) / 1000;
     const acknowledged = plainWrites().reduce((sum, count) => sum + count, ordered.acknowledgedWrites);

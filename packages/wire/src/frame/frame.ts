@@ -21,10 +21,7 @@ export const FRAME_KIND_LIVENESS_PROBE = 3;
 export const FRAME_KIND_BYE = 4;
 
 export type FrameKind =
-  | typeof FRAME_KIND_HELLO
-  | typeof FRAME_KIND_MESSAGE
-  | typeof FRAME_KIND_LIVENESS_PROBE
-  | typeof FRAME_KIND_BYE;
+  typeof FRAME_KIND_HELLO | typeof FRAME_KIND_MESSAGE | typeof FRAME_KIND_LIVENESS_PROBE | typeof FRAME_KIND_BYE;
 
 /** Offsets of the header's fields. */
 const KIND_AT = 4;

@@ -72,8 +72,4 @@ export interface CheckWritesReply extends Reply {
 }
 
 export type DiskMessage =
-  | LogProgressMessage
-  | DiskHistoryRequest
-  | DiskHistoryReply
-  | CheckWritesRequest
-  | CheckWritesReply;
+  LogProgressMessage | DiskHistoryRequest | DiskHistoryReply | CheckWritesRequest | CheckWritesReply;

@@ -46,8 +46,4 @@ export interface SetKeyspaceEventsReply extends Reply {
 }
 
 export type PubSubMessage =
-  | PublishMessage
-  | SubscriberCountsRequest
-  | SubscriberCountsReply
-  | SetKeyspaceEventsRequest
-  | SetKeyspaceEventsReply;
+  PublishMessage | SubscriberCountsRequest | SubscriberCountsReply | SetKeyspaceEventsRequest | SetKeyspaceEventsReply;

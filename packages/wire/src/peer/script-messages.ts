@@ -35,7 +35,4 @@ export interface MergeFunctionLibrariesReply extends Reply {
 }
 
 export type ScriptMessage =
-  | ScriptSubcommandRequest
-  | ScriptSubcommandReply
-  | MergeFunctionLibrariesRequest
-  | MergeFunctionLibrariesReply;
+  ScriptSubcommandRequest | ScriptSubcommandReply | MergeFunctionLibrariesRequest | MergeFunctionLibrariesReply;

@@ -44,13 +44,4 @@ export class PushReply {
 
 /** A decoded RESP reply. An integer is a `number`, or a `bigint` if its magnitude is beyond 2^53. */
 export type Reply =
-  | null
-  | string
-  | number
-  | bigint
-  | boolean
-  | Uint8Array
-  | ErrorReply
-  | MapReply
-  | PushReply
-  | readonly Reply[];
+  null | string | number | bigint | boolean | Uint8Array | ErrorReply | MapReply | PushReply | readonly Reply[];

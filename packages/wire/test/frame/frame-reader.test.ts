@@ -66,7 +66,7 @@ test('the same frames are decoded wherever the stream is split', () => {
   const random = new SimRandom('splits');
   for (let run = 0; run < 500; run += 1) {
     const chunks: Uint8Array[] = [];
-    for (let at = 0; at < STREAM.length; ) {
+    for (let at = 0; at < STREAM.length;) {
       const end = at + 1 + random.below(random.chance(0.5) ? 20 : 9000);
       chunks.push(STREAM.slice(at, end));
       at = end;

@@ -15,7 +15,7 @@ type Step = { readonly args: readonly string[]; readonly next: number } | 'more'
 
 export function referenceDecode(input: string, limits: RespLimits): ReferenceResult {
   const commands: (readonly string[])[] = [];
-  for (let at = 0; at < input.length; ) {
+  for (let at = 0; at < input.length;) {
     const step = input[at] === '*' ? arrayAt(input, at, limits) : inlineAt(input, at, limits);
     if (typeof step === 'string') return { commands, outcome: step };
     if (step.args.length > 0) commands.push(step.args);
@@ -66,7 +66,7 @@ const WORD = /([^ \t\r"']*)(?:"((?:\\[^]|[^"\\])*)"|'((?:\\'|\\(?!')|[^'\\])*)')
 
 export function referenceSplitInline(line: string): readonly string[] | undefined {
   const words: string[] = [];
-  for (let at = blankEnd(line, 0); at < line.length; ) {
+  for (let at = blankEnd(line, 0); at < line.length;) {
     const word = matchAt(WORD, line, at);
     if (word === null) return undefined;
     const [whole, bare = '', double = '', single = ''] = word;

@@ -62,7 +62,7 @@ for await (const line of createInterface({ input: process.stdin })) {
     assert.deepEqual((await server.timeout(30_000).emitWithAck('question')).sort(), ports.toSorted());
   }
   const { ticks } = sites[1];
-  for (const wanted = sent + 20; (ticks.at(-1) ?? 0) < wanted; ) await sleep(10);
+  for (const wanted = sent + 20; (ticks.at(-1) ?? 0) < wanted;) await sleep(10);
   assert.ok(
     ticks.every((count, at) => count > (ticks[at - 1] ?? 0)),
     'a message was repeated or reordered',

@@ -42,7 +42,7 @@ export async function runSuite(options: SuiteRunOptions): Promise<void> {
   const random = new SeededRandom(seed + options.stream * 0x9e3779b9);
   const batches = new BatchGenerator(suite, random);
   let steps = batches.first();
-  for (let sent = 0; sent < options.commands; ) {
+  for (let sent = 0; sent < options.commands;) {
     const run = random.pick(runs);
     const words = steps.flatMap(({ calls }) => calls);
     sent += words.length;

@@ -24,7 +24,7 @@ export function describeOrderedViews(newStore: () => Store | Promise<Store>): vo
     await Promise.all([store.put('v', '0'), store.put('v;', '0'), store.set('v:set').add('member')]);
     for (const reverse of [false, true]) {
       const pages: string[][] = [];
-      for (let cursor: string | undefined; pages.length === 0 || cursor !== undefined; ) {
+      for (let cursor: string | undefined; pages.length === 0 || cursor !== undefined;) {
         const listing = (pages.length % 2 === 0 ? store : other).json('v:').range({ reverse, limit: 3, cursor });
         pages.push((await listing.toArray()).map(([id]) => id));
         cursor = listing.cursor;

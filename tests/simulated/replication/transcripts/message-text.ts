@@ -112,7 +112,7 @@ function inventoryText({ commit, tail }: ReplicaStateForNewLeader): string {
 
 function changesText(changes: Uint8Array): string {
   const items: string[] = [];
-  for (const reader = new ChangeListReader(changes); reader.next(); ) {
+  for (const reader = new ChangeListReader(changes); reader.next();) {
     if (reader.isRange) continue;
     const key = text(changes.subarray(reader.keyStart + KEY_PREFIX_BYTES, reader.keyEnd));
     const version = reader.isAbsent ? undefined : decodeRecord(changes, reader.keyEnd, reader.end).siblings[0];

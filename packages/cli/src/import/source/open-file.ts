@@ -28,7 +28,7 @@ export class OpenFile {
 
   /** Reads the file from its start. A read stream is not used, because destroying it would close the handle. */
   async *chunks(): Chunks {
-    for (let position = 0; ; ) {
+    for (let position = 0; ;) {
       const { buffer, bytesRead } = await this.#handle.read(Buffer.allocUnsafe(CHUNK_BYTES), 0, CHUNK_BYTES, position);
       if (bytesRead === 0) return;
       position += bytesRead;

@@ -122,7 +122,7 @@ export class ReplicationLink {
     const hasMark = line.startsWith('$EOF:');
     if (!hasMark) progress.totalBytes = progress.doneBytes + Number(line.slice(1));
     const reader = new RdbReader();
-    for (let receivedBytes = 0; !reader.isDone; ) {
+    for (let receivedBytes = 0; !reader.isDone;) {
       const chunk = await connection.chunk();
       receivedBytes += chunk.length;
       progress.doneBytes += chunk.length;

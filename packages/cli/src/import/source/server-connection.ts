@@ -200,7 +200,7 @@ export class ServerConnection {
 
   /** Reads exactly `sizeBytes`, as they arrive. */
   async *chunks(sizeBytes: number): AsyncGenerator<Uint8Array> {
-    for (let left = sizeBytes; left > 0; ) {
+    for (let left = sizeBytes; left > 0;) {
       const chunk = await this.chunk();
       this.unread(chunk.subarray(left));
       yield chunk.subarray(0, left);

@@ -121,7 +121,7 @@ export class RequestPipeline<Subject> {
 
   /** Resolves when all requests have been settled or abandoned. */
   async drain(): Promise<void> {
-    for (const backoff = this.#target.newBackoff(); ; ) {
+    for (const backoff = this.#target.newBackoff(); ;) {
       this.#send();
       while (this.#inFlight.length > 0) await this.#retireRound();
       const retryable = this.#retryableFailure;

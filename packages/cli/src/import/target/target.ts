@@ -69,7 +69,7 @@ export class ImportTarget {
 
   /** Sends an idempotent command to any node, with retries. An error about the command itself is returned. */
   async attempt(db: number, ...words: readonly CommandArgument[]): Promise<Reply> {
-    for (const backoff = this.newBackoff(); ; ) {
+    for (const backoff = this.newBackoff(); ;) {
       const connection = this.#connection(undefined, db);
       const replies = await connection.send(encodeRespCommand(words), 1);
       const retryable =

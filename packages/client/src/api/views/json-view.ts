@@ -283,7 +283,7 @@ export class JsonView<T, Input = T> {
   #entryFetcher(store: StoreBackend, options: EntriesOptions): ItemFetcher<[id: string, value: T]> {
     const readValues = this.#valueReader(store, options);
     return async function* (keys) {
-      for (let at = 0; at < keys.length; ) {
+      for (let at = 0; at < keys.length;) {
         for await (const { key, entry } of readValues(keys.slice(at))) {
           at += 1;
           if (entry !== undefined) yield [key, entry];

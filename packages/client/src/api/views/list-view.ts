@@ -79,7 +79,7 @@ export class ListView<T, Input = T> extends CollectionView {
     this.backend.checkArguments('values', arguments, 0, CALL_OPTIONS);
     this.backend.store('an iteration');
     const sizer = new PageSizer();
-    for (let at = 0; ; ) {
+    for (let at = 0; ;) {
       const page = await sizer.fetch((count) => this.#range(at, at + count - 1, options));
       if (page.length === 0) return;
       at += page.length;

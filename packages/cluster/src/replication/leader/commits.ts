@@ -176,7 +176,7 @@ export class CommitTracker {
   advance(ownSynced: number, nowMs: number, onAdvance: (group: ReplicaSetCommitState) => void): void {
     const { active } = this;
     this.isOutdated = false;
-    for (let at = 0; at < active.length; ) {
+    for (let at = 0; at < active.length;) {
       const group = active[at] as ReplicaSetCommitState;
       const committed = group.count(ownSynced);
       group.startClock(nowMs);

@@ -140,7 +140,7 @@ export class Monitors {
 function argumentsText(command: Command, args: CommandArgs): string {
   const { bytes, starts, ends, count } = args;
   const words: string[] = [];
-  for (let leftBytes = MAX_SHOWN_BYTES; words.length < Math.min(count, MAX_SHOWN_ARGS) && leftBytes > 0; ) {
+  for (let leftBytes = MAX_SHOWN_BYTES; words.length < Math.min(count, MAX_SHOWN_ARGS) && leftBytes > 0;) {
     const arg = words.length;
     const whole = bytes.subarray(starts[arg], ends[arg]);
     const more = whole.length > leftBytes ? `... (${whole.length - leftBytes} more bytes)` : '';

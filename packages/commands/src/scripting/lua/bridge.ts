@@ -49,8 +49,7 @@ export interface PausingScriptHost extends ScriptHost {
 
 /** How a script in a worker ended: with its RESP reply, or with the description of a limit that it exceeded. */
 export type ScriptOutcome =
-  | { readonly kind: 'reply'; readonly reply: Uint8Array }
-  | { readonly kind: 'limit'; readonly problem: string };
+  { readonly kind: 'reply'; readonly reply: Uint8Array } | { readonly kind: 'limit'; readonly problem: string };
 
 export type ScriptStep = ScriptCommandRequest | ScriptOutcome;
 

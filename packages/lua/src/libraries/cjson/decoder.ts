@@ -138,7 +138,7 @@ class Decoder {
   #string(): string {
     const text = this.#text;
     let unescaped: StringBuilder | undefined;
-    for (this.#at += 1; ; ) {
+    for (this.#at += 1; ;) {
       const start = this.#at;
       let code = text.charCodeAt(start);
       while (code > 0 && code !== 0x22 && code !== 0x5c) code = text.charCodeAt((this.#at += 1));

@@ -70,7 +70,7 @@ function compilePattern(text: string, meter: ResourceMeter | undefined): Pattern
   // A pattern ends at its first zero byte, as a C string does.
   const [pattern = ''] = text.split('\0', 1);
   const items: PatternItem[] = [];
-  for (let at = 0; at < pattern.length; ) {
+  for (let at = 0; at < pattern.length;) {
     meter?.spend(1);
     const [item, end] = readSpecialItem(pattern, at, meter) ?? readRepeatedSet(pattern, at, meter);
     items.push(item);

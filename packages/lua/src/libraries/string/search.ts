@@ -75,7 +75,7 @@ export function gsub(args: Arguments, runtime: Runtime, patterns: PatternCache):
   const result = new StringBuilder(runtime);
   let count = 0;
   let copied = 0;
-  for (let start = 0; start <= (isAnchored ? 0 : subject.length) && count < maxCount; ) {
+  for (let start = 0; start <= (isAnchored ? 0 : subject.length) && count < maxCount;) {
     const end = matcher.matchAt(start);
     if (end !== NO_MATCH) {
       count += 1;
@@ -145,7 +145,7 @@ function search(
 
 function findPlain(runtime: Runtime, subject: string, needle: string, from: number): number {
   const prefix = needle.slice(0, MAX_SEARCHED_PREFIX);
-  for (let at = from; ; ) {
+  for (let at = from; ;) {
     const start = subject.indexOf(prefix, at);
     runtime.spend(1 + (((start < 0 ? subject.length : start) - at + needle.length) >>> 3));
     if (start < 0 || subject.startsWith(needle, start)) return start;

@@ -129,7 +129,7 @@ export function keyBytesToString(bytes: Uint8Array, start: number, end: number):
 
 export function decodeKeyRanges(list: Uint8Array): KeyRange[] {
   const ranges: KeyRange[] = [];
-  for (const reader = new ChangeListReader(list); reader.next(); ) {
+  for (const reader = new ChangeListReader(list); reader.next();) {
     const { keyStart, keyEnd, end, isRange } = reader;
     if (isRange) ranges.push({ from: list.subarray(keyStart, keyEnd), to: list.subarray(keyEnd, end) });
   }
@@ -141,7 +141,7 @@ export function decodeDistinctKeys(lists: readonly Uint8Array[]): Uint8Array[] {
   const seen = new Set<string>();
   const keys: Uint8Array[] = [];
   for (const list of lists) {
-    for (const reader = new ChangeListReader(list); reader.next(); ) {
+    for (const reader = new ChangeListReader(list); reader.next();) {
       const { bytes, keyStart, keyEnd, isRange } = reader;
       const text = keyBytesToString(bytes, keyStart, keyEnd);
       if (isRange || seen.has(text)) continue;

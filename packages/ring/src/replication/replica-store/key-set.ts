@@ -43,7 +43,7 @@ export class EngineKeySet implements KeySet {
   }
 
   add(keys: EncodedKeys): void {
-    for (const reader = new ChangeListReader(keys); reader.next(); ) {
+    for (const reader = new ChangeListReader(keys); reader.next();) {
       if (!reader.isRange) this.#add(keys, reader.keyStart, reader.keyEnd);
     }
   }

@@ -191,7 +191,7 @@ export class PartitionRecordAccess {
   async #readAhead(list: EncodedKeys, isOwn: (start: number) => boolean): Promise<void> {
     const reader = new ChangeListReader(list);
     const view = new RecordView();
-    for (let sizeBytes = 0; sizeBytes < PARTITION_SCAN_PAGE_BYTES; ) {
+    for (let sizeBytes = 0; sizeBytes < PARTITION_SCAN_PAGE_BYTES;) {
       const keys: EngineKey[] = [];
       while (keys.length < LOADED_KEYS && reader.next()) {
         if (isOwn(reader.keyStart)) keys.push(new EngineKey().pointAtEncoded(list, reader.keyStart, reader.keyEnd));

@@ -73,7 +73,7 @@ export class ReplicaMerger {
       if (other !== merge && other.source.partition === source.partition && other.flushes.isRunning) return false;
     const write: MergeWrite = (work) => this.#write(work, changed);
     merge.transactions?.beginPage();
-    for (const reader = new ChangeListReader(changes); reader.next(); ) {
+    for (const reader = new ChangeListReader(changes); reader.next();) {
       if (reader.isRange || reader.isAbsent) continue;
       if (!write(() => this.#take(merge, reader))) return false;
     }

@@ -132,7 +132,7 @@ export function writeLogPositionBookmark(writer: ByteWriter, entries: readonly L
 
 export function readLogPositionBookmark(bytes: Uint8Array): LogPositionBookmarkEntry[] {
   const entries: LogPositionBookmarkEntry[] = [];
-  for (const reader = new ByteReader('a bookmark', bytes); !reader.isDone; ) {
+  for (const reader = new ByteReader('a bookmark', bytes); !reader.isDone;) {
     const placementClass = latin1Text(reader.raw(reader.varint()));
     const bits = reader.varint();
     for (let count = reader.varint(); count > 0; count -= 1)

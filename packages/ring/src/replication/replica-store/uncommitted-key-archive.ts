@@ -89,7 +89,8 @@ export class UncommittedKeyArchive {
     let fromBatch = neededBatch < firstBatch ? firstBatch : this.#span.fromBatch;
     const keys = new UncommittedKeys(tails);
     if (neededBatch < endBatch && !segment.read(neededBatch, keys)) fromBatch = endBatch;
-    for (const ofPartition of Map.groupBy(keys.all(), ({ partition }) => partition).values()) this.#putKeys(ofPartition);
+    for (const ofPartition of Map.groupBy(keys.all(), ({ partition }) => partition).values())
+      this.#putKeys(ofPartition);
     const span = { fromBatch, endBatch };
     this.#putSpan(span);
     const batch = this.#engine.openBatch;
@@ -111,7 +112,7 @@ export class UncommittedKeyArchive {
   }
 
   #putKeys(keys: readonly UncommittedKey[]): void {
-    for (let next = 0; next < keys.length; ) {
+    for (let next = 0; next < keys.length;) {
       const writer = new ByteWriter();
       for (; next < keys.length && writer.end < RECORD_BYTES; next += 1) {
         const { key, batch } = keys[next] as UncommittedKey;
@@ -134,7 +135,7 @@ export class UncommittedKeyArchive {
 }
 
 function* keysOf(value: Uint8Array): Generator<Omit<UncommittedKey, 'partition'>> {
-  for (const reader = new ByteReader('an archived list of recently written keys', value); !reader.isDone; ) {
+  for (const reader = new ByteReader('an archived list of recently written keys', value); !reader.isDone;) {
     yield { batch: reader.varint(), key: reader.raw(reader.varint()) };
   }
 }

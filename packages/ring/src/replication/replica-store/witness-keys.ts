@@ -47,7 +47,7 @@ export class WitnessKeys {
 function firstClientKeysOf(lists: readonly EncodedKeys[]): Uint8Array[] {
   const keys: Uint8Array[] = [];
   for (const list of lists) {
-    for (const reader = new ChangeListReader(list); keys.length < KEY_COUNT && reader.next(); ) {
+    for (const reader = new ChangeListReader(list); keys.length < KEY_COUNT && reader.next();) {
       const key = list.subarray(reader.keyStart, reader.keyEnd);
       const isClientKey = !reader.isRange && readBucketFromKeyPrefix(key, 0) < FIRST_COLLECTION_PAGE_BUCKET;
       if (isClientKey && key.length <= MAX_KEY_BYTES) keys.push(key);

@@ -11,7 +11,7 @@ const SECRET = { hashKey0: 1, hashKey1: 2 };
 function keysOf(lists: readonly Uint8Array[]): string[] {
   return lists.flatMap((list) => {
     const keys: string[] = [];
-    for (const reader = new ChangeListReader(list); reader.next(); )
+    for (const reader = new ChangeListReader(list); reader.next();)
       keys.push(latin1Text(list, reader.keyStart, reader.keyEnd));
     return keys;
   });

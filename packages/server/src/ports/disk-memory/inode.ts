@@ -75,7 +75,7 @@ export class Inode {
 
   read(into: Uint8Array, start: number, length: number, position: number): number {
     const count = Math.max(0, Math.min(length, this.#sizeBytes - position));
-    for (let done = 0; done < count; ) {
+    for (let done = 0; done < count;) {
       const at = position + done;
       const within = at % PAGE_BYTES;
       const step = Math.min(count - done, PAGE_BYTES - within);

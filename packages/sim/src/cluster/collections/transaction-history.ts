@@ -19,8 +19,7 @@ export interface Transaction extends CallInterval {
 }
 
 export type LinearizationVerdict =
-  | { readonly verdict: 'legal' | 'undecided' }
-  | { readonly verdict: 'illegal'; readonly explanation: string };
+  { readonly verdict: 'legal' | 'undecided' } | { readonly verdict: 'illegal'; readonly explanation: string };
 
 const MAX_STATES = 500_000;
 

@@ -42,7 +42,7 @@ export class EntryChecker {
 
   async #read(): Promise<void> {
     const { violations, world } = this.#run;
-    for (let isCurrent = false; !isCurrent; ) {
+    for (let isCurrent = false; !isCurrent;) {
       const age = this.#client.ageNow();
       this.#place ??= { cursor: await this.#client.takeCursor(), age };
       const due = [...this.#acknowledged];

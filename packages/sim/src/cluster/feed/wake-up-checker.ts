@@ -63,7 +63,7 @@ export class WakeUpChecker {
     const reader = { isWaiting: true };
     const waited = succeeds(this.#waitForKey(at, round)).then(() => (reader.isWaiting = false));
     const isWritten = await round.written;
-    for (let witnesses = 0; isWritten && reader.isWaiting; ) {
+    for (let witnesses = 0; isWritten && reader.isWaiting;) {
       await Promise.race([waited, world.sleep(WITNESS_INTERVAL_MS)]);
       if (!reader.isWaiting) break;
       witnesses = (await this.#isReadable(at, round)) ? witnesses + 1 : 0;
@@ -77,7 +77,7 @@ export class WakeUpChecker {
     const { violations, world } = this.#run;
     const write = { isAcknowledged: false };
     void written.then((isWritten) => (write.isAcknowledged = isWritten));
-    for (let next = cursor; ; ) {
+    for (let next = cursor; ;) {
       const isDue = write.isAcknowledged;
       const reply = await this.#client.read(next, age, { at, prefix: key, blockMs: BLOCK_MS });
       if (reply === undefined) return;

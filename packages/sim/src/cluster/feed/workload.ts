@@ -50,7 +50,7 @@ export class FeedWorkload {
   async run(): Promise<void> {
     const checker = new EntryChecker(this.#run, this.#random.fork('entries'));
     const repeat = async (name: string, step: () => Promise<void>): Promise<void> => {
-      for (const wait = this.#pacerOf(name); await wait(); ) await step();
+      for (const wait = this.#pacerOf(name); await wait();) await step();
     };
     await Promise.all([
       ...this.#keepers.map((keeper) => keeper.run(this.#pacerOf(`copy ${keeper.client.db}`))),

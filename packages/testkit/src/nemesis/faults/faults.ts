@@ -295,7 +295,7 @@ async function overload(scene: FaultContext): Promise<boolean> {
   const workload = hasHotKey ? new HotKeyTransfers(1000) : new PlainWrites({ groups: 100, pipelineLength: 100 });
   const load = new OpenLoopLoad(loadTargetAt(ring.ports), workload, OVERLOAD_CONNECTIONS);
   let hasBacklog = false;
-  for (const untilMs = performance.now() + ms; performance.now() < untilMs && (await wait(0)); ) {
+  for (const untilMs = performance.now() + ms; performance.now() < untilMs && (await wait(0));) {
     const { dropped } = await load.offer(OVERLOAD_PER_SECOND, LOOK_MS);
     hasBacklog ||= dropped > 0 && load.pendingCount > OVERLOAD_CONNECTIONS / 2;
   }

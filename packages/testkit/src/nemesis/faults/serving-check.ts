@@ -30,7 +30,7 @@ export async function outagesDuring(
   void Promise.allSettled([during]).then(() => (isOver = true));
   const outageOf = async ({ name, port }: Checked): Promise<string[]> => {
     using client = new NemesisClient([port], random.fork(name), false);
-    for (let served = 0, sinceMs = performance.now(); ; ) {
+    for (let served = 0, sinceMs = performance.now(); ;) {
       const key = `serving:${served % KEYS}`;
       const outcome = await client.ask(['INCR', key]);
       const waitedMs = Math.round(performance.now() - sinceMs);

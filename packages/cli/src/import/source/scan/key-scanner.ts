@@ -86,7 +86,7 @@ export class KeyScanner {
     progress?: ReadProgress,
   ): RdbEventBatches {
     connection.require('SELECT', await connection.attemptSelect(db));
-    for (let at = 0; at < names.length; ) {
+    for (let at = 0; at < names.length;) {
       const batch = names.slice(at, at + this.#batchKeys.count);
       const startBytes = connection.receivedBytes;
       const doneBytes = progress?.doneBytes ?? 0;

@@ -130,7 +130,7 @@ class KeyReader {
   }
 
   async *#list(): Events {
-    for (let first = 0, isFull = true; isFull; ) {
+    for (let first = 0, isFull = true; isFull;) {
       const { count } = this.#page;
       const page = await this.#askForPage('LRANGE', this.#key.name, String(first), String(first + count - 1));
       for (const elements of batchesOf(page as Uint8Array[], ({ length }) => length))
@@ -228,7 +228,7 @@ class KeyReader {
 
   /** Yields pages of rows that start with an ID. Redis 5 has no exclusive ranges, so the next ID is computed. */
   async *#ranges(request: (start: string, count: string) => readonly CommandArgument[]): AsyncGenerator<Reply[][]> {
-    for (let start = '-'; ; ) {
+    for (let start = '-'; ;) {
       const { count } = this.#page;
       const page = (await this.#askForPage(...request(start, String(count)))) as Reply[][];
       yield page;

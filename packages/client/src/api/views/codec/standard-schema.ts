@@ -14,8 +14,7 @@ export interface StandardSchema<Input = unknown, Output = Input> {
 
 /** The result of a validation: the schema's output, or the problems that it found. */
 export type SchemaResult<Output> =
-  | { readonly value: Output; readonly issues?: undefined }
-  | { readonly issues: readonly SchemaIssue[] };
+  { readonly value: Output; readonly issues?: undefined } | { readonly issues: readonly SchemaIssue[] };
 
 /** One problem with a value. */
 export interface SchemaIssue {
