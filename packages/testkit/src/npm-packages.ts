@@ -8,10 +8,10 @@ import { dependencyFolder, installDependencyOnce } from './install-once.ts';
 const TIMEOUT_MS = 600_000;
 
 export const PINNED_VERSIONS = {
-  'better-sqlite3': '13.3.0',
-  bullmq: '6.9.14',
+  'better-sqlite3': '13.2.0',
+  bullmq: '6.9.0',
   'classic-level': '3.0.0',
-  lmdb: '3.5.12',
+  lmdb: '3.5.6',
 } as const;
 
 type PackageName = keyof typeof PINNED_VERSIONS;
