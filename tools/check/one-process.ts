@@ -36,12 +36,12 @@ if (Number.isInteger(seed) && files.some((file) => readFileSync(file, 'utf8').in
   (await import('fast-check')).configureGlobal({ seed });
 }
 
-const here = { files: files.map((file) => resolve(file)), isolation: 'none' };
-const events = run(here);
+const paths = files.map((file) => resolve(file));
+const events = run({ files: paths, isolation: 'none' });
 if (mode === 'virtual-time') events.once('test:start', () => following?.disable());
 events.once('test:fail', () => {
   process.exitCode = 1;
 });
 await pipeline(events, reporter, createWriteStream(lines));
 // The runner ignores an error that a file throws after its first test is registered. A second import rethrows it.
-for (const file of here.files) await import(pathToFileURL(file).href);
+for (const file of paths) await import(pathToFileURL(file).href);

@@ -3,9 +3,9 @@
  * them at each call of a printing function, so the page needs no list of outputs that could be forgotten.
  */
 import { basename, join } from 'node:path';
-import type { Node } from 'typescript/unstable/ast';
-import { isCallExpression, isIdentifier } from 'typescript/unstable/ast/is';
-import { API, type Checker, type Project, SymbolFlags, type Type, TypeFlags } from 'typescript/unstable/sync';
+import type { Node } from 'typescript/ast';
+import { isCallExpression, isIdentifier } from 'typescript/ast/is';
+import { API, type Checker, type Project, SymbolFlags, type Type, TypeFlags } from 'typescript/sync';
 import { root } from '../root.ts';
 import { filesUnder } from '../source/files.ts';
 import { wrapPage } from '../source/wrap.ts';
@@ -38,7 +38,7 @@ export function jsonPage(): string {
   const config = join(root, 'packages/cli/tsconfig.json');
   const api = new API({ cwd: root });
   try {
-    const project = api.updateSnapshot({ openProjects: [config] }).getProject(config);
+    const project = api.createSnapshot({ openProjects: [config] }).getConfiguredProject(config);
     if (project === undefined) throw new Error(`the compiler cannot open ${config}`);
     const tables = new FieldTables(project.checker);
     tables.formsOf(nodeStatusType(project));
@@ -106,7 +106,7 @@ class FieldTables {
   #rowsOf(type: Type, path: string): string[] {
     const checker = this.#checker;
     return checker.getPropertiesOfType(type).flatMap((field) => {
-      const fieldType = checker.getTypeOfSymbol(field) as Type;
+      const fieldType = checker.getTypeOfSymbol(field);
       const forms = alternativesOf(fieldType);
       if (forms.length === 0) return [];
       const isOptional = (field.flags & SymbolFlags.Optional) !== 0 || membersOf(fieldType).length > forms.length;

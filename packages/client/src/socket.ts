@@ -80,7 +80,8 @@ export function tlsContextOf(tls: TlsOptions): SecureContext {
   try {
     // Parse the CA certificate only to validate it. Node's TLS layer would silently ignore an invalid one and then
     // trust no server.
-    if (ca !== undefined) void new X509Certificate(ca);
+    // oxlint-disable-next-line no-new -- the constructor throws if the text has no certificate
+    if (ca !== undefined) new X509Certificate(ca);
     part = 'client certificate or its key';
     const context = createSecureContext({ ca, cert, key });
     CONTEXTS.set(tls, context);

@@ -72,7 +72,9 @@ describe('torc backup', { timeout: 900_000 }, () => {
     await using ring = await TorcRing.start({ nodes: 1, layout: 'sharded', flags: ['--partitions', '16'] });
     const { port } = ring.node(1);
     await sendCommands(port, ['SELECT', '1'], ...commandsForEveryType(8));
-    await backUpWith('layout', port, async () => void (await sh('torc db unshard 1', port)));
+    await backUpWith('layout', port, async () => {
+      await sh('torc db unshard 1', port);
+    });
     const target = await place.node();
     await sh('torc backup restore layout', target);
     assertSameContents(await readAllKeys(target), await readAllKeys(port));

@@ -161,5 +161,5 @@ function authorityIn(dir: string): KeyPair & { readonly endsMs: number } {
       `the CA certificate in ${certFile} has expired: create a new CA with torc cert init --dir DIRECTORY`,
     );
   }
-  return { cert: cert.toString(), key: key.export({ type: 'pkcs8', format: 'pem' }).toString(), endsMs };
+  return { cert: cert.toString(), key: key.export({ type: 'pkcs8', format: 'pem' }), endsMs };
 }

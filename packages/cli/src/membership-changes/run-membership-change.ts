@@ -38,7 +38,9 @@ export async function runMembershipChange<Plan extends ChangePlanWithDuration>(
   kind: ChangeKind<Plan> = OF_MEMBERS,
 ): Promise<number> {
   const { json, dryRun, yes, wait } = flags;
-  const say = (text: string): void => void (json || process.stdout.write(text));
+  const say = (text: string): void => {
+    if (!json) process.stdout.write(text);
+  };
   const plan = await sendAdminCommandForJson<Plan>(flags, kind.command, 'PLAN', ...order);
   if ('refused' in plan) return printMembershipChangeRefusal(plan, json);
   say(changePlanText(plan, Date.now()) + kind.moreText(plan));

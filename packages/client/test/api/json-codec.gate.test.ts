@@ -49,7 +49,7 @@ it('undefined properties, -0, shared parts and plain objects of any realm are ac
 
 it('any value is either refused or read back equal', async () => {
   const kinds = { withBigInt: true, withDate: true, withMap: true, withSet: true, withBoxedValues: true };
-  const values = fc.anything({ ...kinds, withTypedArray: true, withSparseArray: true, withUnicodeString: true });
+  const values = fc.anything({ ...kinds, withTypedArray: true, withSparseArray: true, stringUnit: 'binary' });
   const normalized = (value: unknown): unknown => {
     if (Array.isArray(value)) return Array.from(value, normalized);
     if (value?.constructor !== Object) return value === 0 ? 0 : value;

@@ -79,7 +79,10 @@ function* editFieldsInPages(call: Call, steps: readonly BitfieldOperation[], len
   if (!grows && !isPagedString(call.view)) {
     // Moving the string into pages is a write, which a call that changes nothing must not make.
     const bytes = wholeString(call);
-    if (!(yield* changesAnyField(bytes, steps))) return void (yield* applyOperations(call.reply, bytes, steps));
+    if (!(yield* changesAnyField(bytes, steps))) {
+      yield* applyOperations(call.reply, bytes, steps);
+      return;
+    }
     readKey(call, 1);
   }
   const isChanged = yield* applyOperations(call.reply, yield* openInPages(call, length), steps);

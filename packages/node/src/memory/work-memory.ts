@@ -108,7 +108,9 @@ export class WorkMemory {
   /** `writeIntervalMs` returns the current minimum time between two large writes. */
   constructor(clock: Clock, limits: WorkMemoryLimits, writeIntervalMs: () => number) {
     const { largeBytes } = limits;
-    const onFreed = (): void => void (this.#waiters.length > 0 && this.#wakeAtTurnEnd());
+    const onFreed = (): void => {
+      if (this.#waiters.length > 0) this.#wakeAtTurnEnd();
+    };
     const deps = { clock, largeBytes, nextTicket: () => this.#nextTicket(), onFreed };
     this.#clock = clock;
     this.#maxTurnBytes = limits.turnBytes;

@@ -95,5 +95,5 @@ function validityOf(endsMs: number): {
 
 function pairOf(cert: x509.X509Certificate, { privateKey }: webcrypto.CryptoKeyPair): KeyPair {
   const key = KeyObject.from(privateKey).export({ type: 'pkcs8', format: 'pem' });
-  return { cert: `${cert.toString('pem').trimEnd()}\n`, key: key.toString() };
+  return { cert: `${cert.toString('pem').trimEnd()}\n`, key };
 }

@@ -62,7 +62,9 @@ async function connectThroughRelay(
   };
   const [[dialer], [, port]] = [await open('n1'), await open('n2')];
   const relay = new Worker(RELAY, { eval: true, workerData: { port, relayed } });
-  stack.defer(async () => void (await relay.terminate()));
+  stack.defer(async () => {
+    await relay.terminate();
+  });
   [relayAddress.port] = (await once(relay, 'message')) as [number];
   const connection = dialer.connect('n2', 'bulk', handler);
   return until('the connection is open', LIMIT_MS, () => (connection.peer === undefined ? undefined : connection));

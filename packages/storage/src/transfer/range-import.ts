@@ -117,7 +117,10 @@ export class RangeImport {
   async abandon(): Promise<void> {
     const metas = this.#metas;
     this.#metas = [];
-    if (metas === undefined) return void (await this.#run('abandon', NO_SLICE));
+    if (metas === undefined) {
+      await this.#run('abandon', NO_SLICE);
+      return;
+    }
     const { control, keyIndex } = this.#engine.parts;
     control.remove(metas.map(({ number }) => tableName(number)));
     for (const { number } of metas) keyIndex.onTableClosed(number);

@@ -9,7 +9,7 @@ export class DashboardFeedClient implements Disposable {
   readonly ended: Promise<void>;
   readonly #stop: AbortController;
 
-  private constructor(body: ReadableStream<Uint8Array>, stop: AbortController) {
+  private constructor(body: ReadableStream<Uint8Array<ArrayBuffer>>, stop: AbortController) {
     this.#stop = stop;
     this.ended = this.#read(body).catch(() => undefined);
   }
@@ -38,7 +38,7 @@ export class DashboardFeedClient implements Disposable {
     this.#stop.abort();
   }
 
-  async #read(body: ReadableStream<Uint8Array>): Promise<void> {
+  async #read(body: ReadableStream<Uint8Array<ArrayBuffer>>): Promise<void> {
     let unfinished = '';
     for await (const text of body.pipeThrough(new TextDecoderStream())) {
       const events = (unfinished + text).split('\n\n');

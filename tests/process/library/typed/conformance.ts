@@ -137,7 +137,11 @@ export function describeTypedStore(newStore: () => Store | Promise<Store>): void
       view.update('k', () => assert.fail('mine')),
       /mine/,
     );
-    assert.deepEqual(await view.update('k', (value) => void (value && (value.n = 2))), { n: 1 });
+    const unchanged = await view.update('k', (value) => {
+      if (value) value.n = 2;
+      return undefined;
+    });
+    assert.deepEqual(unchanged, { n: 1 });
     await assert.rejects(
       view.update('k', () => new Promise<never>(() => {}), { timeoutMs: 50 }),
       { code: 'timed-out' },
