@@ -195,13 +195,15 @@ async function startInMemory(buckets: readonly Bucket[], options: OpenOptions): 
   const { maxmemoryBytes: maxBytes, maxmemoryPolicy: policy } = budgetOf(options);
   const maxmemory = (maxBytes ?? policy) === undefined ? undefined : { maxBytes, policy };
   const runtime = new InProcessRuntime(new MemoryDisk(), { buckets, advice: LIBRARY_ADVICE });
-  let embedded: EmbeddedNode | undefined;
+  // With a `let`, the minifier of webpack 5.114.6 moves the declaration below the listener's first call.
+  const composed: { embedded?: EmbeddedNode } = {};
   const node = await composeNode(
     runtime.ports,
-    batchListenerFor(() => embedded),
+    batchListenerFor(() => composed.embedded),
     { ...runtime.options, maxmemory },
   );
-  embedded = new EmbeddedNode(node, runtime.ports);
+  const embedded = new EmbeddedNode(node, runtime.ports);
+  composed.embedded = embedded;
   runtime.ports.clock.unref();
   return { directory: '', embedded, runtime: { holdsDirectory: () => true, close: () => runtime.close() } };
 }
