@@ -229,11 +229,12 @@ class FakeRing implements RingStateSource {
 
   figures(): RingStats {
     const member = { host: '', rack: '', dc: '', weight: 1, state: 'active', seats: 8, firstSeats: 4, fillingSeats: 0 };
+    const gossip = { health: 'alive', accusers: [], silentMs: 0 };
     return {
       comparisons: this.comparisons,
       members: [
-        { ...member, node: 'n1', actor: 1, isUp: true, fillingSeats: this.fillingSeats },
-        { ...member, node: 'n2', actor: 2, isUp: this.isUp },
+        { ...member, gossip, node: 'n1', actor: 1, isUp: true, fillingSeats: this.fillingSeats },
+        { ...member, gossip, node: 'n2', actor: 2, isUp: this.isUp },
       ],
       links: [{ actor: 2, isOpen: this.isOpen, queuedBytes: 0, bulkQueuedBytes: 0, waiting: 0 }],
       gossip: { denials: 0 },
