@@ -134,6 +134,7 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
     for (const part of [transactions, leaders, startCheck, ...relays, peers]) part?.close();
     await transport.close();
     leaders.noteStop();
+    await files.close();
   };
   const core = { node, ring, peers, changes, recoveryStatus, leaders, router, affinity, leaderPlacement, begin };
   const services = { gossip, horizon, users, functions, uses, levels, scripts, reports, ...listings, transactions };

@@ -16,6 +16,7 @@ export class AtomicFile {
   readonly path: string;
   #running: Promise<void> | undefined;
   #waiting: Waiting | undefined;
+  #isClosed = false;
 
   constructor(disk: Disk, path: string) {
     this.#disk = disk;
@@ -31,6 +32,7 @@ export class AtomicFile {
    * Resolves when these or newer bytes are durable. After a `DiskError` the file has either the old or the new content.
    */
   save(bytes: Uint8Array): Promise<void> {
+    if (this.#isClosed) return new Promise(() => {});
     const waiting = this.#waiting;
     if (waiting !== undefined) {
       this.#waiting = { bytes, done: waiting.done };
@@ -40,6 +42,12 @@ export class AtomicFile {
     const done = this.#runAfter(this.#running);
     this.#waiting = { bytes, done };
     return done;
+  }
+
+  /** Resolves when the saves so far have ended. Later ones write nothing and never settle, as after a crash. */
+  async close(): Promise<void> {
+    this.#isClosed = true;
+    await Promise.allSettled([this.#waiting?.done ?? this.#running]);
   }
 
   async #runAfter(before: Promise<void>): Promise<void> {

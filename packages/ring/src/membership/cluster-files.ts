@@ -49,6 +49,8 @@ export interface ClusterFiles {
   readonly peerBoots: PeerBootIds;
   readonly ownBoots: OwnBootHistory;
   readonly marker: AtomicFile;
+  /** Resolves when background work has stopped writing these files, so that the directory can be unlocked. */
+  close(): Promise<unknown>;
   /**
    * Whether this disk may have lost data: the marker file that records a loss already existed, or a file in `cluster/`
    * was missing or damaged.
@@ -112,6 +114,7 @@ export async function openClusterFiles(
     voteFile,
     vote: vote ?? NO_VOTE,
     marker,
+    close: () => Promise.all([topologyFile, voteFile, peerBootsFile, ownBootsFile].map((file) => file.close())),
     isMarked,
     restored: isRestored ? restored : undefined,
     peerBoots: peerBoots ?? new PeerBootIds(peerBootsFile),
