@@ -1,6 +1,7 @@
 /** Tests a ring in which one member has a smaller disk than the data need. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { estimateReplicaBytes } from '@torc/control/databases/replica-size-estimate';
 import { memberProblems } from '@torc/sim/cluster/convergence';
 import { SMALL_DISK_ENGINE } from '@torc/sim/cluster/small-disk-workload';
 import { SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
@@ -117,4 +118,18 @@ test('a full follower votes, and deletes nothing while its partition needs it', 
   assert.deepEqual(await send('GET key-0', 'EXISTS key-199'), [values.get('key-0'), 0]);
   await start(ring, 'n1');
   await assertRecovers(ring, keptOf(values));
+});
+
+test("the estimate of the data omits the leader's garbage, if a member with most keys has less", async () => {
+  const ring = await SimRing.start();
+  assert.equal(ring.leader('key'), 'n2');
+  const { leaders, node, ring: view } = ring.node('n3');
+  const report = (keys: number, bytes: number) => ({ stored: [{ db: 0, keys, pages: 0, bytes }] });
+  const estimateBeside = (ofN1: object): Promise<number | undefined> => {
+    const reports = new Map([ofN1, report(100, 900_000)].map((one, at) => [ring.sim(`n${at + 1}`).actor, one]));
+    const databases = { collect: () => Promise.resolve(reports as never) };
+    return estimateReplicaBytes({ engine: node.engine, ring: view, leaders, databases });
+  };
+  assert.equal(await estimateBeside(report(100, 300_000)), 300_000);
+  assert.equal(await estimateBeside(report(10, 100)), 900_000);
 });

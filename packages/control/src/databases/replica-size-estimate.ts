@@ -28,21 +28,25 @@ export async function estimateReplicaBytes(deps: ReplicaSizeEstimateDeps): Promi
     const peers = partitions.countedOf(partition).filter((node) => node !== ring.actor);
     return [leadership?.leaderOf(partition), ...peers].find((node) => reports.has(node)) ?? ring.actor;
   };
+  const peerStats = [...reports.values()].flat();
   let totalBytes = 0;
   for (const [node, wanted] of Map.groupBy(heldBy(ring.actor), sourceOf)) {
     const held = heldBy(node);
     for (const stats of reports.get(node) ?? own) {
       const countIn = (some: readonly number[]): number => some.filter((one) => partitions.spans(one, stats.db)).length;
-      const local = own.find(({ db }) => db === stats.db);
-      totalBytes += (liveBytesOf(stats, local) * countIn(wanted)) / Math.max(countIn(held), 1);
+      const samples = [...own, ...peerStats.filter(({ keys }) => 2 * keys >= stats.keys)];
+      totalBytes += (liveBytesOf(stats, samples) * countIn(wanted)) / Math.max(countIn(held), 1);
     }
   }
   return totalBytes;
 }
 
-/** After many deletes, the leader's size is mostly garbage and tombstones. Its number of records is exact at once. */
-function liveBytesOf({ bytes, keys, pages }: NodeDatabaseStats, local: NodeDatabaseStats | undefined): number {
+/**
+ * After many deletes, the leader's size is mostly garbage and tombstones. Its number of records is exact at once, and
+ * the sample with the least garbage shows the size of a record.
+ */
+function liveBytesOf({ bytes, db, keys, pages }: NodeDatabaseStats, samples: readonly NodeDatabaseStats[]): number {
   if (keys + pages === 0) return 0;
-  if (local === undefined || local.keys === 0) return bytes;
-  return Math.min(bytes, ((keys + pages) * local.bytes) / (local.keys + local.pages));
+  const usable = samples.filter((one) => one.db === db && one.keys > 0);
+  return Math.min(bytes, ...usable.map((one) => ((keys + pages) * one.bytes) / (one.keys + one.pages)));
 }
