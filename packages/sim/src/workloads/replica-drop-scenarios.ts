@@ -116,6 +116,8 @@ async function writeAndDrop(
   assert(key !== undefined, 'a leader must be in the data centre that keeps its replicas');
   const leader = world.replicasOf(key)[0] as SimMember;
   const partition = partitionOf(ringPositionOf(asciiBytes(key.key), 0, key.key.length), topology.partitionBits);
+  // Another replica can win the first election, and hands over only later.
+  await world.until(() => leader.running.router.leaderOf(partition) === leader.actor, { withinMs: 30_000 });
   await world.settle(callMembershipApi(mover, (api) => api.apply({ kind: 'replicas', factor: factorWith(west - 1) })));
   const staying = world.members.filter(({ actor }) => world.topology.classes[0]?.homes?.[partition]?.includes(actor));
   const hostsIn = (dc: string): string[] => staying.filter((one) => one.dc === dc).map(({ host }) => host);
