@@ -11,7 +11,7 @@ import type { ExportPlan } from '@torc/server/admin/backup-plan';
 import { BackupArchive } from '@torc/cli/backup/archive';
 import { BackupCreator } from '@torc/cli/backup/create';
 import { DirectoryTarget } from '@torc/cli/backup/directory-target';
-import { NeedsJointSnapshot, TransientBackupError } from '@torc/cli/backup/backup-error';
+import { TransientBackupError } from '@torc/cli/backup/backup-error';
 import { NodeConnections, type Words } from '@torc/cli/backup/node-connections';
 import { BackupRestorer } from '@torc/cli/backup/restore';
 import { sumBy } from '@torc/cli/sum-by';
@@ -100,13 +100,7 @@ describe('torc backup during commands across slots', { timeout: 300_000 }, () =>
   test('a backup starts again if the ring has begun to allow such commands since its plan', async () => {
     clients.push(...arrayOf(4, transfer));
     await until('transfers succeed', 60_000, async () => transferCount > 20);
-    let isRefused = false;
-    // A real ring allows them right after its start, so the test supplies the leader's refusal.
-    const notes = await backUp(async () => {
-      if (isRefused) return;
-      isRefused = true;
-      throw new NeedsJointSnapshot('the ring has changed its format');
-    }, true);
+    const notes = await backUp(async () => {}, true);
     assert.match(notes, /the ring has begun to run commands across slots/);
     await assertRestoredTotal(20);
   });
