@@ -73,12 +73,11 @@ export async function composeNode(
 ): Promise<TorcNode> {
   const { actor = FIRST_ACTOR, boot = 1 } = entry ?? {};
   const prepareFirst = entry && (await entry.open(ports, options.engine.salvage));
-  const role = { actor, isStandalone: entry === undefined, boot };
+  const role: Role = { actor, isStandalone: entry === undefined, boot };
   let member: Membership | undefined;
-  const events = throughReplication(listener, role, () => member?.leaders);
   // A ring's buckets are fixed when the ring is created.
   const buckets = entry?.topology.buckets ?? options.buckets;
-  const parts = await composeNodeParts(ports, events, { ...options, buckets }, role);
+  const parts = await composeNodeParts(ports, listener, { ...options, buckets }, role);
   // Keep the whole log until the member has read its persisted replication state, which determines how much of the log
   // is needed. A standalone node has no such state.
   if (!role.isStandalone) parts.engine.logRetention.retainFrom(() => 0);
@@ -100,6 +99,7 @@ export async function composeNode(
       parts.recordStore.clockSaver.disable();
       const joined = join();
       member = joined;
+      role.leaders = joined.leaders;
       // A node that was standalone is the only member of its new ring, so no peer has to confirm its disk. Start
       // trusting the disk now, so that it can resume serving its clients at once.
       if (wasStandalone) joined.recoveryStatus.update();
@@ -117,37 +117,21 @@ export async function composeNode(
   return node;
 }
 
-/**
- * Wraps `listener`, so that on a ring the storage engine's events about log batches go through replication first. There
- * are two reasons:
- *
- * - A batch that is durable locally is not committed until a majority has it.
- * - A batch is sent to followers before it is synced locally. Even if the local disk rejects it, it may exist on other
- *   disks, so its writes must not be reported to clients as failed.
- */
-function throughReplication(
-  listener: CommitLogBatchListener,
-  role: Role,
-  leaders: () => Membership['leaders'] | undefined,
-): CommitLogBatchListener {
-  return {
-    stopped: (error) => listener.stopped(error),
-    durable: (batch) => (role.isStandalone ? listener.durable(batch) : leaders()?.onDurable(batch)),
-    refused: (batch) => {
-      leaders()?.onRefused();
-      if (!role.isStandalone) listener.abandoned?.(batch - 1);
-      listener.refused(batch);
-    },
-  };
-}
-
 interface Role {
   /** The node's numeric id, used only for a new disk. Later starts read the id from the disk. */
   readonly actor: number;
   /** True until a standalone node becomes a member. */
-  readonly isStandalone: boolean;
+  isStandalone: boolean;
   /** A lower bound for the boot number. The boot number counts how many times this node has started. */
   readonly boot?: number;
+  /**
+   * A member's replication. The storage engine's events about log batches go through it first, for two reasons:
+   *
+   * - A batch that is durable locally is not committed until a majority has it.
+   * - A batch is sent to followers before it is synced locally. Even if the local disk rejects it, it may exist on
+   *   other disks, so its writes must not be reported to clients as failed.
+   */
+  leaders?: Membership['leaders'];
 }
 
 /** Opens a node's local storage, without replication. Checks that only inspect a disk call this directly. */
@@ -167,7 +151,8 @@ export async function composeNodeParts(
   const onCommit = [workMemory, pacer, broker];
   const events: CommitLogBatchListener = {
     durable: (batch) => {
-      if (role.isStandalone) for (const part of onCommit) part.committed(batch);
+      if (!role.isStandalone) return role.leaders?.onDurable(batch);
+      for (const part of onCommit) part.committed(batch);
       listener.durable(batch);
     },
     refused: (batch) => {
@@ -176,6 +161,8 @@ export async function composeNodeParts(
       for (const part of [sweep, collector, evictor]) part.onRefused();
       workMemory.committed(batch);
       broker.abandoned(batch - 1);
+      role.leaders?.onRefused();
+      if (!role.isStandalone) listener.abandoned?.(batch - 1);
       listener.refused(batch);
     },
     stopped: (error) => listener.stopped(error),
@@ -193,7 +180,7 @@ export async function composeNodeParts(
   if (role.isStandalone)
     engine.setPurgeRule(() => standaloneForgetRule({ engine, clock, recordStore, broker, keyChanges, buckets }));
   if (!role.isStandalone) recordStore.clockSaver.disable();
-  const turnBudget = new TurnBudget(ports.clock, ports.probe, (sinceMs) => pacer.served(sinceMs));
+  const turnBudget = new TurnBudget(ports.clock, ports.probe, pacer);
   const scheduler = new CommandScheduler(ports.clock, turnBudget);
   const keyLocks = new KeyLocks({ clock: ports.clock, expiryClock: clock, recordStore, scheduler });
   const expirer = new ExpiredValueTombstoneWriter(engine, recordStore, broker, keyLocks, ports.probe);

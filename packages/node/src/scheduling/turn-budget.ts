@@ -16,6 +16,9 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
+import type { BackgroundWorkPacer } from '../pacing/background-work-pacer.ts';
+
+type Pacer = Pick<BackgroundWorkPacer, 'served'>;
 
 /**
  * The time budget for running commands in one event-loop turn. A turn of 20 ms is considered a stall. The budget is
@@ -40,9 +43,9 @@ export class TurnBudget {
   onRenewed: () => void = () => {};
   readonly #clock: Clock;
   readonly #probe: TestInstrumentationProbe;
-  readonly #onServed: ((sinceMs: number) => void) | undefined;
+  readonly #pacer: Pacer | undefined;
   readonly #turnEnded = (): void => {
-    if (this.#began && !this.#isBackground) this.#onServed?.(this.#beganMs);
+    if (this.#began && !this.#isBackground) this.#pacer?.served(this.#beganMs);
     this.#began = false;
     this.#over = false;
   };
@@ -55,9 +58,9 @@ export class TurnBudget {
   /** The fraction of a full turn that runs have used. */
   #runShare = 0;
 
-  /** `onServed` is called at the end of an event-loop turn, with the time at which the turn's first command began. */
-  constructor(clock: Clock, probe: TestInstrumentationProbe, onServed?: (sinceMs: number) => void) {
-    this.#onServed = onServed;
+  /** At the end of an event-loop turn, `pacer` is told the time at which the turn's first command began. */
+  constructor(clock: Clock, probe: TestInstrumentationProbe, pacer?: Pacer) {
+    this.#pacer = pacer;
     this.#clock = clock;
     this.#probe = probe;
   }
