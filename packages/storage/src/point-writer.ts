@@ -1,6 +1,6 @@
 /**
  * Writes a record to the active memtable and to the commit log's open batch, and updates the key counts, the record
- * cache and the flush marks (`docs/internals/write-path.md`). Callers use it through `Engine`.
+ * cache and the flush marks (`docs/internals/write-path.md`). It is `Engine.writer`.
  */
 import { COLLECTION_RECORD_FORMAT_VERSION } from '@torc/base/record/codec';
 import { isSoleTombstone } from '@torc/base/record/encoded-record';

@@ -119,9 +119,9 @@ export class ExpiredValueTombstoneWriter {
     const view = this.#view;
     const cause = whichTtlExpiresRecord(view.bytes, view.start);
     this.#recordStore.garbage.replaces(key.bucket, view);
-    const ref = engine.stage(key, view, winningSiblingValueOffset(view.bytes, view.start) - view.start, false);
+    const ref = engine.writer.stage(key, view, winningSiblingValueOffset(view.bytes, view.start) - view.start, false);
     writeExpiredRecordAsTombstone(engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref), view.bytes, view.start);
-    engine.publish(ref, key, view, KEY_COUNT_DECREMENT);
+    engine.writer.publish(ref, key, view, KEY_COUNT_DECREMENT);
     this.#recordStore.keyWrites.signal(key, 'expiry');
     this.#report(key, cause);
   }

@@ -43,16 +43,16 @@ export class LocalRecordOverwriter {
       this.#words = dataViewOf(from);
     }
     const isLogEntry = key.bytes === from && key.end === start && key.start >= KEY_PREFIX_BYTES;
-    if (isLogEntry && engine.overwrite(key, this.#words, end)) return;
+    if (isLogEntry && engine.writer.overwrite(key, this.#words, end)) return;
     const view = this.#view;
     if (knownChange !== undefined)
       view.assume(engine.memtable.find(key), knownChange === KEY_COUNT_INCREMENT ? 0 : oldBytes);
     const change =
       knownChange ?? this.#changeOf(key, this.#find(key) === true, !winningSiblingIsTombstone(from, start));
-    const ref = engine.stage(key, view, end - start, view.from === RECORD_FROM_ACTIVE_MEMTABLE);
+    const ref = engine.writer.stage(key, view, end - start, view.from === RECORD_FROM_ACTIVE_MEMTABLE);
     const { memtable } = engine;
     copyBetweenDataViews(this.#words, start, end, memtable.wordsOf(ref), memtable.recordAt(ref));
-    engine.publish(ref, key, view, change);
+    engine.writer.publish(ref, key, view, change);
   }
 
   /** Deletes the key by writing a synthetic tombstone, which also hides the key's records in older SSTables. */

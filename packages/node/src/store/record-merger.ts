@@ -69,7 +69,7 @@ export class RecordMerger {
     engine.admit(!isValueNow);
     if (found) this.#garbage.replaces(key.bucket, view);
     const change = keyCountDeltaOfWrite(found && !winningSiblingIsTombstone(view.bytes, view.start), isValueNow);
-    const ref = engine.stage(key, view, incoming.length, view.from === RECORD_FROM_ACTIVE_MEMTABLE);
+    const ref = engine.writer.stage(key, view, incoming.length, view.from === RECORD_FROM_ACTIVE_MEMTABLE);
     copyBytes(incoming, 0, incoming.length, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
     const batch = engine.openBatch;
     this.#publisher.publish(ref, key, view, change);

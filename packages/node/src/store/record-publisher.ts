@@ -19,19 +19,19 @@ export class RecordPublisher {
     this.#keyWrites = keyWrites;
   }
 
-  /** Makes the record that was prepared at memtable reference `ref` visible to reads. See `Engine.publish`. */
+  /** Makes the record that was prepared at memtable reference `ref` visible to reads. See `PointWriter.publish`. */
   publish(ref: number, key: EngineKey, old: RecordView, change: number): void {
     const engine = this.#engine;
     const running = this.#running;
     if (running.isActive) running.wrote(key.end - key.start + engine.memtable.recordBytes(ref));
-    engine.publish(ref, key, old, change);
+    engine.writer.publish(ref, key, old, change);
     this.#keyWrites.signal(key, 'write');
   }
 
   /** Encodes and publishes a record, whose encoding has `sizeBytes`. */
   publishDecoded(record: TorcRecord, sizeBytes: number, key: EngineKey, old: RecordView, wasValue: boolean): void {
     const engine = this.#engine;
-    const ref = engine.stage(key, old, sizeBytes, false);
+    const ref = engine.writer.stage(key, old, sizeBytes, false);
     encodeRecordInto(record, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
     this.publish(ref, key, old, keyCountDeltaOfWrite(wasValue, hasValue(record)));
   }

@@ -204,7 +204,12 @@ export class RecordWriter {
     const version = this.#aim(next, old.start);
     const change = keyCountDeltaOfWrite(!winningSiblingIsTombstone(old.bytes, old.start), !next.tombstone);
     const clockBytes = versionVectorEndOffset(words, old.start);
-    const ref = engine.stage(key, old, clockBytes + optionalRecordFieldsBytes(version) + version.valueBytes, true);
+    const ref = engine.writer.stage(
+      key,
+      old,
+      clockBytes + optionalRecordFieldsBytes(version) + version.valueBytes,
+      true,
+    );
     const into = engine.memtable.bytesOf(ref);
     const at = engine.memtable.recordAt(ref);
     // Copy the old record's version vector into a newly allocated memtable entry. An entry that is overwritten in place
@@ -247,7 +252,7 @@ export class RecordWriter {
     if (intervals < 0) return this.#writeLong(key, next);
     const version = this.#aim(next, oldAt);
     const change = keyCountDeltaOfWrite(found && !winningSiblingIsTombstone(old.bytes, oldAt), !next.tombstone);
-    const ref = engine.stage(key, old, recordSizeAfterBlindWrite(intervals, version), false);
+    const ref = engine.writer.stage(key, old, recordSizeAfterBlindWrite(intervals, version), false);
     const into = engine.memtable.bytesOf(ref);
     const words = engine.memtable.wordsOf(ref);
     const at = engine.memtable.recordAt(ref);

@@ -178,9 +178,9 @@ export class StorageEngineRun {
     const change = changeOf(before, after);
     // Read the record again, because its location in the engine may have changed while it was being loaded.
     engine.withLoaded(() => engine.read(key, this.#view));
-    const ref = engine.stage(key, this.#view, encodedRecordBytes(after), false);
+    const ref = engine.writer.stage(key, this.#view, encodedRecordBytes(after), false);
     encodeRecordInto(after, engine.memtable.bytesOf(ref), engine.memtable.recordAt(ref));
-    engine.publish(ref, key, this.#view, change);
+    engine.writer.publish(ref, key, this.#view, change);
     engine.commitNow();
     const old = this.#model.get(number);
     this.#model.set(number, isRemote && old !== undefined ? mergeRecords(old, record) : record);

@@ -311,11 +311,11 @@ export class FlushMarks {
   /** `#view` must describe the record that is replaced. */
   #store(key: EngineKey, record: Uint8Array, change: number): void {
     const engine = this.#engine;
-    const ref = engine.stage(key, this.#view, record.length, false);
+    const ref = engine.writer.stage(key, this.#view, record.length, false);
     if (record !== this.#record) [this.#record, this.#recordWords] = [record, dataViewOf(record)];
     const { memtable } = engine;
     copyBetweenDataViews(this.#recordWords, 0, record.length, memtable.wordsOf(ref), memtable.recordAt(ref));
-    engine.publish(ref, key, this.#view, change);
+    engine.writer.publish(ref, key, this.#view, change);
   }
 
   #read(db: number, group: number): boolean {

@@ -59,9 +59,9 @@ class Store {
       this.#stamp += 1;
       const [key, bytes] = [keyOf(`${prefix} ${n}`), encodeRecord(recordOf(this.#stamp))];
       view.assume(engine.memtable.find(key), bytes.length);
-      const ref = engine.stage(key, view, bytes.length, false);
+      const ref = engine.writer.stage(key, view, bytes.length, false);
       engine.memtable.bytesOf(ref).set(bytes, engine.memtable.recordAt(ref));
-      engine.publish(ref, key, view, KEY_COUNT_DECREMENT);
+      engine.writer.publish(ref, key, view, KEY_COUNT_DECREMENT);
     }
   }
 

@@ -53,7 +53,7 @@ export class PatchScenario {
       return;
     }
     const { patch, result } = randomRecordPatch(random, base, this.#stamp);
-    assert.ok(engine.patch(ref, new RecordPatchView().pointAt(patch, 0, patch.length)));
+    assert.ok(engine.writer.patch(ref, new RecordPatchView().pointAt(patch, 0, patch.length)));
     this.model.set(name, result);
     this.patches += 1;
   }

@@ -184,10 +184,10 @@ export function put(engine: Engine, key: EngineKey, record: TorcRecord, { merges
     const after = merges && found ? mergeRecords(decode(view), record) : record;
     const has = after.siblings[0]?.tombstone !== true;
     const bytes = encodeRecord(after);
-    const ref = engine.stage(key, view, bytes.length, found);
+    const ref = engine.writer.stage(key, view, bytes.length, found);
     engine.memtable.bytesOf(ref).set(bytes, engine.memtable.recordAt(ref));
     const change = had === has ? KEY_COUNT_UNCHANGED : has ? KEY_COUNT_INCREMENT : KEY_COUNT_DECREMENT;
-    engine.publish(ref, key, view, change);
+    engine.writer.publish(ref, key, view, change);
     return ref;
   });
 }

@@ -45,7 +45,7 @@ export class InPlaceRecordPatcher {
     const patch = this.#patch;
     writePatchHeader(patch.words, words, at, version);
     patch.end = draft.writeSplices(patch.words, PATCH_HEADER_BYTES);
-    if (!this.#engine.patch(ref, patch)) return false;
+    if (!this.#engine.writer.patch(ref, patch)) return false;
     // Followers that are catching up get the whole record, so that size counts towards the command's limit.
     if (this.#running.isActive) this.#running.wrote(at - memtable.keyAt(ref) - KEY_PREFIX_BYTES + newBytes);
     return true;

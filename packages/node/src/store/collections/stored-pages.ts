@@ -194,7 +194,7 @@ export class StoredPages {
     const oldBytes = recordBytes ?? storedBytes + METADATA_BYTES;
     view.assume(found, Math.max(storedBytes, 0));
     if (draft === undefined) {
-      const ref = engine.stage(key, view, ABSENT_RECORD.length, false);
+      const ref = engine.writer.stage(key, view, ABSENT_RECORD.length, false);
       copyBytes(ABSENT_RECORD, 0, ABSENT_RECORD.length, memtable.bytesOf(ref), memtable.recordAt(ref));
       this.freedCount += 1;
       return this.#publish(ref, key, KEY_COUNT_DECREMENT, oldBytes);
@@ -202,7 +202,7 @@ export class StoredPages {
     const content = draft.content();
     version.valueBytes = content.end - content.start;
     // A draft without splices still points at its base, which may be this very entry. It is then copied onto itself.
-    const ref = engine.stage(key, view, recordSizeAfterBlindWrite(1, version), true);
+    const ref = engine.writer.stage(key, view, recordSizeAfterBlindWrite(1, version), true);
     const words = memtable.wordsOf(ref);
     const valueAt = writeRecordHeaderForNewKey(words, memtable.recordAt(ref), version);
     copyBetweenDataViews(content.words, content.start, content.end, words, valueAt);
@@ -217,6 +217,6 @@ export class StoredPages {
   #publish(ref: number, key: EngineKey, change: number, oldBytes: number): void {
     const engine = this.#engine;
     if (this.#running.isActive) this.#running.wrote(key.end - key.start + engine.memtable.recordBytes(ref));
-    engine.publish(ref, key, this.#view, change, oldBytes);
+    engine.writer.publish(ref, key, this.#view, change, oldBytes);
   }
 }

@@ -39,7 +39,7 @@ export class FollowerPatchApplier {
   put(key: EngineKey, changes: Uint8Array, start: number, end: number): void {
     const patch = this.#patch.pointAt(changes, start, end);
     const ref = this.#engine.memtable.find(key);
-    if (ref === 0 ? this.#putWhole(key, patch) : this.#engine.patch(ref, patch)) return;
+    if (ref === 0 ? this.#putWhole(key, patch) : this.#engine.writer.patch(ref, patch)) return;
     this.#probe.reached('follower: a patch does not apply');
     this.failedOffsets.push(start);
   }
@@ -73,6 +73,6 @@ export class FollowerPatchApplier {
     const ref = memtable.stage(key, 0, baseBytes, openBatch, false);
     copyBytes(this.#record, 0, baseBytes, memtable.bytesOf(ref), memtable.recordAt(ref));
     memtable.publish(ref, key, 0, openBatch);
-    return this.#engine.patch(ref, patch);
+    return this.#engine.writer.patch(ref, patch);
   }
 }

@@ -215,7 +215,7 @@ export class StateRecordRewriter {
     const { bytes, end } = this.#writer;
     assert(bytes === key.bytes, 'the value of a state record fits its buffer');
     writeU32(bytes, key.end + VALUE_BYTES_AT, end - key.end - HEAD.length);
-    if (this.#engine.overwrite(key, this.#words, end)) return;
+    if (this.#engine.writer.overwrite(key, this.#words, end)) return;
     this.#engine.withLoaded(() => this.#putter.put(key, bytes, key.end, end));
   }
 }
