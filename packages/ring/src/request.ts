@@ -241,9 +241,7 @@ export interface CommandResult {
   readonly reply: ByteRange;
   /** The monotonic time at which the command finished. */
   readonly endedMs: number;
-  /**
-   * The log batch that must be committed before the reply is sent, or 0 if the reply depends only on committed data.
-   */
+  /** The log batch that must be committed before the reply is sent, or 0. It may be committed already. */
   readonly pendingBatch: number;
   /**
    * Set for a command whose reply reports which nodes hold its data. It builds that reply from the nodes' ids, once

@@ -133,7 +133,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     keyspace: Keyspace = this.#server.node.keyspace,
     waiting?: WaitingCall,
   ): ReturnType<CommandRunner['run']> {
-    const { clock, node } = this.#server;
+    const { clock } = this.#server;
     const call = this.#call;
     const { reply } = call;
     call.keyspace = keyspace;
@@ -159,7 +159,7 @@ export class ForwardedCommandRunner implements CommandRunner {
     return {
       reply: encodeResult(call, tookUs),
       endedMs,
-      pendingBatch: call.waitBatch > node.agreedBatch ? call.waitBatch : 0,
+      pendingBatch: call.waitBatch,
       isReplyDerivable: isUsual && command?.writes === true && command.replyIfChanged(this.#args) !== undefined,
       ranScript,
       wantsResend,

@@ -17,6 +17,7 @@ import { assert } from '@torc/base/assert';
 import { REPLICATION_LIMITS } from '@torc/cluster/replication/codec/limits';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import { EarliestDeadline } from '@torc/node/time/earliest-deadline';
+import type { HybridTimestampSource } from '@torc/node/time/hybrid-timestamp-source';
 import type { HintBarrier } from '../hints/hint-barrier.ts';
 import { rejectedOutcome } from '../outcome.ts';
 import { isClientCommand, isReplicaCountQuery, type RequestOutcome, type RoutedRequest } from '../request.ts';
@@ -63,8 +64,7 @@ export interface CommandCoordinatorDeps extends PartDeps, PickNodeDependencies<'
   readonly routes: LeaderWatchDeps['routes'] & Pick<PartitionRoutingTable, 'heard' | 'demandOf'>;
   readonly hints: Pick<HintBarrier, keyof HintBarrier>;
   readonly bootId: number;
-  /** Returns a hybrid logical clock timestamp above all those known to this node. */
-  stamp(): number;
+  readonly stamps: Pick<HybridTimestampSource, 'advance'>;
   transactions(): Pick<TransactionHandler, 'finish'>;
   /** Returns the run for the next command to a node, which may be this one. Results are passed to `onResult`. */
   runTo(node: number): CommandRun<RoutedRequest>;
@@ -375,7 +375,7 @@ export class CommandCoordinator {
     if (request.role === 'cross-slot') this.#noteHintedSlots(request);
     if (request.attempt === 0 && isClientCommand(request))
       counts.routed(writes ? 'write' : 'read', to === node ? 'here' : 'forwarded');
-    if (writes && !isRetry) request.firstSentStamp = this.#deps.stamp();
+    if (writes && !isRetry) request.firstSentStamp = this.#deps.stamps.advance();
     else if (!writes && isRetry) request.firstSentStamp = sendTimestampOfNextWriteInChain(request);
     const isStalled = isReplicaCountQuery(request);
     if (delay !== undefined || isStalled) this.#restartAttempt(request, isStalled);

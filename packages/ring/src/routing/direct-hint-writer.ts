@@ -14,14 +14,12 @@ import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
 import { winningSiblingStamp } from '@torc/base/record/encoded-record';
 import { copyToSlab } from '@torc/base/slab';
 import type { HintedHandoff } from '@torc/cluster/hints/hinted-handoff';
-import type { Leadership } from '@torc/cluster/leadership';
 import { type RecordChangesByteRange, recordChangesInByteRange } from '@torc/cluster/replication/changes';
 import type { Hint } from '@torc/cluster/replication/messages';
 import type { NodeParts } from '@torc/node/node-parts';
 import type { Keyspace } from '@torc/node/store/keyspace';
 import { ENTRY_HEADER_BYTES } from '@torc/storage/commit-log/entry';
 import { type EngineKey, KEY_PREFIX_BYTES, readBucketFromKeyPrefix } from '@torc/storage/key';
-import type { Partitions } from '../replication/partitions.ts';
 import { ChangeListReader } from '../replication/replica-store/change-list.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { DirectHintWriterApi } from '../request.ts';
@@ -36,8 +34,7 @@ export interface DirectHintWriterDeps extends Pick<ReplicationHost, 'appends' | 
   readonly policy: HintPolicy;
   readonly counts: Pick<RequestCounts, 'localWrites'>;
   readonly routes: Pick<PartitionRoutingTable, 'demandOf' | 'refusal'>;
-  partitions(): Partitions;
-  leadership(): Leadership | undefined;
+  readonly leaders: Pick<ReplicationHost, 'leadership' | 'partitions'>;
 }
 
 type Host = Pick<LeaderlessCommandHost, 'hints' | 'localReader' | 'nextId' | 'overlay'>;
@@ -62,7 +59,7 @@ export class DirectHintWriter implements DirectHintWriterApi {
   begin(key: EngineKey, level: Level, own: Keyspace): Keyspace | undefined {
     const { identity, recordStore, stamps } = this.#deps.node;
     const hints = this.#host.hints();
-    const partition = this.#deps.partitions().openAt(key.bucket, key.position);
+    const partition = this.#deps.leaders.partitions.openAt(key.bucket, key.position);
     if (hints === undefined || partition === undefined || !this.#admits(partition, level, hints)) return undefined;
     const isAtLeader = this.#mayWriteAsLeader(partition, hints);
     if (isAtLeader) {
@@ -93,14 +90,14 @@ export class DirectHintWriter implements DirectHintWriterApi {
     const { policy, routes, store } = this.#deps;
     const demand = routes.demandOf(partition, level);
     if ('impossible' in demand || demand.leaderless?.isFallback !== false || demand.leaderless.count > 1) return false;
-    if (this.#deps.partitions().isSwitching(partition) || routes.refusal(partition) !== undefined) return false;
+    if (this.#deps.leaders.partitions.isSwitching(partition) || routes.refusal(partition) !== undefined) return false;
     return store.hinted.memoryBytes < policy.hintBytes && hints.waitedMs(partition) < policy.hintAgeMs;
   }
 
   /** A hint does not wait for locks, so it takes the overlay while there are any. */
   #mayWriteAsLeader(partition: number, hints: HintedHandoff): boolean {
     const { keyLocks, recordStore } = this.#deps.node;
-    if (this.#deps.leadership()?.hasRecentQuorum(partition) !== true) return false;
+    if (this.#deps.leaders.leadership?.hasRecentQuorum(partition) !== true) return false;
     return !keyLocks.any && !recordStore.slotLocks.any && hints.areInLog(partition);
   }
 
@@ -120,7 +117,7 @@ export class DirectHintWriter implements DirectHintWriterApi {
     const range = recordStore.running.end();
     if (range === undefined) return false;
     // Replication is stopped if a full disk has rolled a log batch back during the command.
-    const leadership = this.#deps.leadership();
+    const leadership = this.#deps.leaders.leadership;
     const entry = leadership && copyEntryOf(key, range);
     const number =
       entry === undefined

@@ -26,8 +26,10 @@ import type { NodeParts } from '@torc/node/node-parts';
 import { waitIn, WaitingCommand } from '@torc/node/scheduling/waiting-command';
 import type { EngineReplicaStore } from '../replication/engine-replica-store.ts';
 import type { LogBatchToReplicationAppendMap } from '../replication/log-batch-to-replication-append-map.ts';
+import type { ReplicationHost } from '../replication/replication-host.ts';
 import { type CommandResult, type CommandRunner, isReplicaCountQuery } from '../request.ts';
 import type { PeerWorkBudget } from '../pacing/peer-work-budget.ts';
+import { MIN_ANNOUNCED_BYTES } from '../peers/message-io.ts';
 import type { WithdrawalScope } from './command-codec.ts';
 import { ExpiredKeyDeleter } from './expired-key-deleter.ts';
 import type { ForwardedRequest } from './forwarded-request.ts';
@@ -58,11 +60,8 @@ export interface LeaderExecutorDeps {
   readonly routes: Pick<PartitionRoutingTable, 'demandOf' | 'hasMajority' | 'isReachable'>;
   runner(): CommandRunner;
   transactions(): TransactionHandler;
-  /**
-   * The replication protocol. Undefined, so that no command runs, from the rollback of a log batch until the protocol
-   * restarts.
-   */
-  leadership(): Leadership | undefined;
+  /** It has no `leadership`, so that no command runs, from the rollback of a log batch until the protocol restarts. */
+  readonly leaders: Pick<ReplicationHost, 'leadership'>;
   /** Schedules the sending of pending replication messages for the end of this event-loop turn. */
   wake(): void;
 }
@@ -194,11 +193,13 @@ export class LeaderExecutor implements TransactionExecutor {
     const { partition, sentMs } = request;
     const sinceMs = this.#servedSinceMs.get(partition) ?? Number.POSITIVE_INFINITY;
     const isInTime = sentMs >= sinceMs && !request.isLate(nowMs);
-    return isInTime && this.#deps.leadership()?.canRun(partition) === true && this.#deps.routes.hasMajority(partition);
+    return (
+      isInTime && this.#deps.leaders.leadership?.canRun(partition) === true && this.#deps.routes.hasMajority(partition)
+    );
   }
 
   #start(request: ForwardedRequest, nowMs: number): number {
-    const leadership = this.#deps.leadership();
+    const leadership = this.#deps.leaders.leadership;
     if (leadership === undefined || !this.#mayStart(request, nowMs)) {
       request.end('elsewhere', leadership?.leaderOf(request.partition));
       return nowMs;
@@ -238,7 +239,7 @@ export class LeaderExecutor implements TransactionExecutor {
   }
 
   mayServe(part: ForwardedRequest): boolean {
-    const leadership = this.#deps.leadership();
+    const leadership = this.#deps.leaders.leadership;
     // The batch as a whole has started in time.
     if (leadership === undefined || !this.#mayStart(part, part.sentMs)) return false;
     if (part.level === 'quorum') return true;
@@ -258,7 +259,7 @@ export class LeaderExecutor implements TransactionExecutor {
 
   answerWhen(request: ForwardedRequest, condition: ReplyCondition): void {
     const { partition } = request;
-    const leadership = this.#deps.leadership();
+    const leadership = this.#deps.leaders.leadership;
     if (leadership?.canRun(partition) !== true) return request.end('left');
     if (condition === 'now') return request.answer();
     const nowMs = this.#deps.node.ports.clock.monotonicMs();
@@ -271,7 +272,8 @@ export class LeaderExecutor implements TransactionExecutor {
    * `completes` is a suspended request whose last writes these are. It is logged with them, and does not run again.
    */
   writeAside(partition: number, work: () => void, completes?: RequestId): boolean {
-    if (this.#deps.leadership()?.canRun(partition) !== true || !this.#deps.routes.hasMajority(partition)) return false;
+    if (this.#deps.leaders.leadership?.canRun(partition) !== true || !this.#deps.routes.hasMajority(partition))
+      return false;
     // Extend the time limit, because a request that is returned as late is sent again as if it had not run.
     if (completes !== undefined) this.#suspended.extend(completes);
     return this.#write(partition, work, completes) !== undefined;
@@ -327,7 +329,7 @@ export class LeaderExecutor implements TransactionExecutor {
   #run(leadership: Leadership, request: ForwardedRequest, nowMs: number): number {
     const { store, appends, node } = this.#deps;
     const { body, partition, waiting } = request;
-    node.recordStore.warnOfStall(body.length);
+    if (body.length >= MIN_ANNOUNCED_BYTES) node.recordStore.warnOfStall(body.length);
     store.begin(request.firstSentStamp, request.age);
     this.runningRequest = request;
     const result = body.length === 0 ? undefined : this.#deps.runner().run(body, partition, nowMs, undefined, waiting);
@@ -429,7 +431,7 @@ export class LeaderExecutor implements TransactionExecutor {
   /** See `RunAndReplicateWrites`. */
   #write(partition: number, work: () => void, id?: RequestId, kept?: KeptReplies): number | undefined {
     const { store, appends } = this.#deps;
-    const leadership = this.#deps.leadership();
+    const leadership = this.#deps.leaders.leadership;
     if (leadership?.canRun(partition) !== true) return undefined;
     this.#deps.wake();
     let number = 0;
@@ -458,7 +460,7 @@ export class LeaderExecutor implements TransactionExecutor {
   }
 
   #answerWithReplicas(request: ForwardedRequest, beyond: readonly Quorum[]): void {
-    const nodes = this.#deps.leadership()?.replicasWith(request.partition, request.number) ?? [];
+    const nodes = this.#deps.leaders.leadership?.replicasWith(request.partition, request.number) ?? [];
     // `nodes` is empty if this node is no longer the leader. It then cannot tell which replicas have the write. If the
     // request needs more than a majority, return it to its sender, because only the new leader can check that.
     if (nodes.length === 0) return beyond.length === 0 ? request.answer() : request.end('left');

@@ -15,7 +15,6 @@ import { LocalReplicaAndHintReader } from '../hints/local-replica-and-hint-reade
 import { LeaderlessCommand, type LeaderlessCommandHost } from '../hints/leaderless-command.ts';
 import { ReplicaSelector } from '../hints/replica-selector.ts';
 import type { HintPolicy } from '../hints/hint-policy.ts';
-import type { Partitions } from '../replication/partitions.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { CommandRunner, RequestId, RequestOutcome, RoutedRequest } from '../request.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
@@ -40,14 +39,13 @@ export interface LeaderlessServiceDeps
     | 'recordStore'
     | 'stamps'
   >;
+  readonly leaders: Pick<ReplicationHost, 'leadership' | 'partitions'>;
   readonly bootId: number;
   readonly policy: HintPolicy;
   readonly counts: RequestCounts;
   readonly routes: Pick<PartitionRoutingTable, 'demandOf' | 'isReachable' | 'refusal'>;
   readonly forwarding: Pick<ForwardingQueues, 'send'>;
   runner(): CommandRunner;
-  partitions(): Partitions;
-  leadership(): Leadership | undefined;
   nextId(): RequestId;
 }
 
@@ -133,9 +131,10 @@ export class LeaderlessService {
     const { store, node, recoveryStatus } = deps;
     // While the node's disk may have been restored from an older copy, the node must not serve reads from that disk or
     // generate ids for new writes.
-    const trusted = (): Leadership | undefined => (recoveryStatus.state === 'sound' ? deps.leadership() : undefined);
+    const trusted = (): Leadership | undefined =>
+      recoveryStatus.state === 'sound' ? deps.leaders.leadership : undefined;
     const hasCompleteReplica = ({ bucket, position }: EngineKey): boolean => {
-      const partition = deps.partitions().at(bucket, position);
+      const partition = deps.leaders.partitions.at(bucket, position);
       return partition !== undefined && trusted()?.hasCompleteReplica(partition) === true;
     };
     const maker = new HintRecordBuilder(node, () => store.hinted.memoryBytes >= deps.policy.hintBytes);
@@ -154,7 +153,7 @@ export class LeaderlessService {
       hints: () => (trusted()?.isPlaced === true && deps.ring.keepsHints ? trusted()?.hints : undefined),
       isReachable: (peer) => deps.routes.isReachable(peer),
       sinceRedialMs: (peer) => deps.peers.sinceRedialMs(peer),
-      standInsOf: (partition) => deps.partitions().standInsOf(partition),
+      standInsOf: (partition) => deps.leaders.partitions.standInsOf(partition),
       fetch: (to, count, rangeId, body, isStandIn) =>
         deps.forwarding.send(to, { ...(isStandIn ? STAND_IN_FETCH : FETCH), count, rangeId, body }),
     };

@@ -1,6 +1,5 @@
 /** Tracks where to send each partition's commands: its last known leader, and which replicas are reachable. */
 import { incompatibilityText, PROTOCOL } from '@torc/base/protocol';
-import type { Leadership } from '@torc/cluster/leadership';
 import {
   type QuorumRequirements,
   quorumRequirementsOf,
@@ -9,6 +8,7 @@ import {
 import { PartitionMap } from '@torc/cluster/ring/partition-map';
 import type { Level } from '@torc/base/consistency-level';
 import type { Partitions } from '../replication/partitions.ts';
+import type { ReplicationHost } from '../replication/replication-host.ts';
 import { rejectedOutcome, type RejectedOutcome } from '../outcome.ts';
 import type { Peers } from '../peers/peers.ts';
 import type { RingView } from '../membership/ring-view.ts';
@@ -28,12 +28,7 @@ const RETURNING_MS = 3000;
 export interface PartitionRoutingTableDeps {
   readonly ring: Pick<RingView, 'actor' | 'member' | 'nameOf' | 'dcOf' | 'topology'>;
   readonly peers: Pick<Peers, 'areAllUp' | 'isConnected' | 'isDown' | 'incompatible'>;
-  partitions(): Partitions;
-  /**
-   * Returns the node's replication protocol instance. Returns `undefined` while replication is stopped, after a full
-   * disk has caused a commit log batch to be rolled back.
-   */
-  leadership(): Pick<Leadership, 'canRun' | 'hasCompleteReplica' | 'leaderOf'> | undefined;
+  readonly leaders: Pick<ReplicationHost, 'leadership' | 'partitions'>;
 }
 
 export class PartitionRoutingTable {
@@ -91,12 +86,12 @@ export class PartitionRoutingTable {
   }
 
   replicasOf(partition: number): readonly number[] {
-    return this.#deps.partitions().countedOf(partition);
+    return this.#deps.leaders.partitions.countedOf(partition);
   }
 
   demandOf(partition: number, level: Level): QuorumRequirements | UnsatisfiableConsistencyLevel {
     const { ring } = this.#deps;
-    const partitions = this.#deps.partitions();
+    const partitions = this.#deps.leaders.partitions;
     if (this.#demandsOf !== partitions) this.#demands.clear();
     this.#demandsOf = partitions;
     let demands = this.#demands.get(level);
@@ -134,7 +129,7 @@ export class PartitionRoutingTable {
    * reported. If that is out of date, the command takes an extra hop.
    */
   leaderOf(partition: number): number | undefined {
-    const leadership = this.#deps.leadership();
+    const leadership = this.#deps.leaders.leadership;
     const known = leadership?.leaderOf(partition);
     if (known !== undefined || leadership?.hasCompleteReplica(partition) === true) return known;
     const heard = this.#reportedLeaders.get(partition);
@@ -144,7 +139,7 @@ export class PartitionRoutingTable {
   /** The node to send the partition's commands to now, if any. */
   to(partition: number): number | undefined {
     const { actor } = this.#deps.ring;
-    const leadership = this.#deps.leadership();
+    const leadership = this.#deps.leaders.leadership;
     const leader = leadership?.leaderOf(partition) ?? this.leaderOf(partition);
     if (leader !== undefined && leader !== actor && this.areAllReachable) return leader;
     if (leader === actor && leadership?.canRun(partition)) return this.hasMajority(partition) ? actor : undefined;
@@ -160,7 +155,7 @@ export class PartitionRoutingTable {
   refusal(partition: number): RejectedOutcome | undefined {
     const { peers, ring } = this.#deps;
     if (peers.incompatible.size === 0) return undefined;
-    const replicas = this.#deps.partitions().countedOf(partition);
+    const replicas = this.#deps.leaders.partitions.countedOf(partition);
     const others = replicas.filter((actor) => peers.incompatible.has(actor));
     if (others.length === 0 || replicas.length - others.length > replicas.length / 2) return undefined;
     const [first = 0] = others;
@@ -187,7 +182,7 @@ export class PartitionRoutingTable {
 
   /** Forgets reported leaders whose replicas have moved away, and members that were removed. */
   #forgetDropped(): void {
-    const partitions = this.#deps.partitions();
+    const partitions = this.#deps.leaders.partitions;
     if (this.#reportedFor === partitions) return;
     if (this.#reportedFor?.bits !== partitions.bits) this.#reportedLeaders.clear();
     this.#reportedFor = partitions;
@@ -200,7 +195,7 @@ export class PartitionRoutingTable {
 
   /** The ids of the other reachable nodes that hold a replica of the partition, in order of preference. */
   #othersOf(partition: number): number[] {
-    const replicas = this.#deps.partitions().countedOf(partition);
+    const replicas = this.#deps.leaders.partitions.countedOf(partition);
     return replicas.filter((node) => node !== this.#deps.ring.actor && this.isReachable(node));
   }
 }

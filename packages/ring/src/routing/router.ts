@@ -10,7 +10,6 @@
 import { assert } from '@torc/base/assert';
 import { EMPTY_RANGE } from '@torc/base/byte-range';
 import type { Level } from '@torc/base/consistency-level';
-import type { Leadership } from '@torc/cluster/leadership';
 import type { RequestId } from '@torc/cluster/replication/messages';
 import type { ReplicationNoticeToLocalNode } from '@torc/cluster/replication/outbox';
 import { isHashRangeId } from '@torc/cluster/ring/doubling';
@@ -25,7 +24,6 @@ import {
   type RouterApi,
   isClientCommand,
 } from '../request.ts';
-import type { Partitions } from '../replication/partitions.ts';
 import { rejectedOutcome } from '../outcome.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { MAX_CLOCK_SKEW_MS, tryDecode } from '../peers/receive-message.ts';
@@ -121,8 +119,6 @@ export class Router implements RouterApi, ReplicationObserver {
   readonly #partitionOf = (named: number): number =>
     isHashRangeId(named) ? (this.#deps.leaders.partitions.ofRange(named) ?? NO_PARTITION) : named;
   readonly #wake = (): void => this.#deps.leaders.wake();
-  readonly #partitions = (): Partitions => this.#deps.leaders.partitions;
-  readonly #leadership = (): Leadership | undefined => this.#deps.leaders.leadership;
   readonly #requireRunner = (): CommandRunner => {
     assert(this.#runner !== undefined, 'the router must be started before a command runs');
     return this.#runner;
@@ -136,12 +132,7 @@ export class Router implements RouterApi, ReplicationObserver {
     const { bootId, leaders, node, peers, ring } = deps;
     const { clock } = node.ports;
     this.#deps = deps;
-    this.routes = new PartitionRoutingTable({
-      ring,
-      peers,
-      partitions: this.#partitions,
-      leadership: this.#leadership,
-    });
+    this.routes = new PartitionRoutingTable({ ring, peers, leaders });
     this.#pause = new ShardingLayoutSwitchCommandGate(clock);
     this.#executor = this.#makeExecutor();
     this.#forwarding = new ForwardingQueues({ clock, peers, stamps: node.stamps, bootId, wake: this.#wake });
@@ -479,7 +470,7 @@ export class Router implements RouterApi, ReplicationObserver {
       routes: this.routes,
       runner: this.#requireRunner,
       transactions: this.#requireTransactions,
-      leadership: this.#leadership,
+      leaders,
       wake: this.#wake,
     });
   }
@@ -508,7 +499,7 @@ export class Router implements RouterApi, ReplicationObserver {
       wake: this.#wake,
       counts: this.counts,
       busy: peers.busy,
-      stamp: () => stamps.advance(),
+      stamps,
       hints: new HintBarrier({ leaders, runner: this.#requireRunner }),
       probe: ports.probe,
       memory: workMemory.forwarding,
@@ -553,8 +544,7 @@ export class Router implements RouterApi, ReplicationObserver {
       routes: this.routes,
       forwarding: this.#forwarding,
       runner: this.#requireRunner,
-      partitions: this.#partitions,
-      leadership: this.#leadership,
+      leaders,
       wake: this.#wake,
       nextId: () => this.#coordinator.nextId(),
     });

@@ -68,7 +68,7 @@ function world(hints: CommandCoordinatorDeps['hints'] = NO_HINTS): World {
       busy,
       node: 1,
       bootId: 1,
-      stamp: () => 100,
+      stamps: { advance: () => 100 },
       routes: {
         to: () => self.leader,
         leaderOf: () => self.leader,

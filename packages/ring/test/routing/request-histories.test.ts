@@ -116,7 +116,7 @@ class History {
       busy: new StallWarningTracker(),
       node: 1,
       bootId: 1,
-      stamp: () => 100,
+      stamps: { advance: () => 100 },
       routes: {
         to: () => this.#leader,
         leaderOf: () => this.#leader,

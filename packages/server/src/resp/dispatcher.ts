@@ -12,6 +12,7 @@ import type { OrderedCommand } from '@torc/commands/plan-runner';
 import { beginHint, beginLocal, endHint, endLocal } from '@torc/commands/routing/fast-path';
 import { isLevelOfOneNode } from '@torc/commands/routing/levels';
 import { CommandPlan, planCommand } from '@torc/commands/routing/plan';
+import { MIN_ANNOUNCED_BYTES } from '@torc/ring/peers/message-io';
 import type { RouterApi } from '@torc/ring/request';
 import type { EngineKey } from '@torc/storage/key';
 import type { RespDecoder } from '@torc/wire/resp/decoder';
@@ -156,7 +157,7 @@ export class Dispatcher {
     const call = this.#call;
     const ring = this.#ring;
     const sizeBytes = requestBytesOf(call, command);
-    call.node.warnOfStall(sizeBytes);
+    if (sizeBytes >= MIN_ANNOUNCED_BYTES) call.node.warnOfStall(sizeBytes);
     const plan = planCommand(this.#plan, command);
     const previous = ring.any ? ring.admit(plan) : undefined;
     if (ring.isWaiting) {

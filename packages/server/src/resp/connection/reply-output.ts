@@ -91,11 +91,11 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
   }
 
   get queuedCount(): number {
-    return this.#ring.counts.queuedCount;
+    return this.#ring.queue.queuedCount;
   }
 
   get dequeuedCount(): number {
-    return this.#ring.counts.dequeuedCount;
+    return this.#ring.queue.dequeuedCount;
   }
 
   get holdsTooManyMessages(): boolean {
@@ -104,7 +104,7 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
 
   /** Bytes of replies that the client has not read: buffered in the socket, or queued behind pending replies. */
   get unsentBytes(): number {
-    return Math.max(0, this.#socket.writableLength - this.#sharedBytes) + this.#ring.heldBytes;
+    return Math.max(0, this.#socket.writableLength - this.#sharedBytes) + this.#ring.queue.heldBytes;
   }
 
   /** Whether the client may be reading although `progressBytes` does not change. */
@@ -290,7 +290,7 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
    */
   reportUsage(): void {
     if (this.#socket.destroyed) return this.drop();
-    const queuedBytes = this.isBlocked ? 0 : this.#ring.heldBytes;
+    const queuedBytes = this.isBlocked ? 0 : this.#ring.queue.heldBytes;
     const bufferedBytes = this.reply.end >= REPLY_FLUSH_THRESHOLD_BYTES ? this.reply.end : 0;
     this.#queued.set(queuedBytes);
     this.#unsent.set(this.unsentBytes - queuedBytes + bufferedBytes);

@@ -87,6 +87,7 @@ export class CrossNodeCommandPipeline {
   /** Whether the next command is pipelined, meaning that the client sent it together with the previous command. */
   isPipelined = false;
   readonly departure: NodeDrainClientRedirector;
+  readonly queue: Readonly<Pick<ReplyQueue, 'queuedCount' | 'dequeuedCount' | 'heldBytes'>>;
   readonly #call: ServerCommandCall;
   readonly #listener: CrossNodePipelineListener;
   readonly #replies: ReplyQueue;
@@ -104,6 +105,7 @@ export class CrossNodeCommandPipeline {
     this.#listener = listener;
     this.#host = host;
     this.#replies = new ReplyQueue(listener.written);
+    this.queue = this.#replies;
   }
 
   /**
@@ -266,15 +268,6 @@ export class CrossNodeCommandPipeline {
     this.any = this.#replies.any;
     if (this.#call.session.outbox.size > 0) this.#listener.published();
     return isMore;
-  }
-
-  get counts(): Readonly<Pick<ReplyQueue, 'queuedCount' | 'dequeuedCount'>> {
-    return this.#replies;
-  }
-
-  /** The size of the replies that have arrived and are not written yet. */
-  get heldBytes(): number {
-    return this.#replies.heldBytes;
   }
 }
 
