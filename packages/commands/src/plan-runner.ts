@@ -53,6 +53,11 @@ export class PlanRunner {
   /** The last command on each key since `#exclusive`, which is the last one that conflicts with all others. */
   readonly #last = new Map<number, OrderedCommand>();
   #exclusive: OrderedCommand | undefined = undefined;
+  /**
+   * The newest command, until another one needs to find it. A map allocates as its entries come and go, so a client
+   * that waits for each reply never uses `#last`.
+   */
+  #unindexed: OrderedCommand | undefined = undefined;
   /** The commands whose predecessors have just left. A list instead of recursion, because a queue can be long. */
   readonly #leaving: OrderedCommand[] = [];
   /** The last number that stood for the keys of a command without any. It is beyond the hashes of keys. */
@@ -60,6 +65,7 @@ export class PlanRunner {
 
   /** Returns the command that the planned one must come after, or a stand-in if there are several. */
   predecessorOf(plan: CommandPlan): OrderedCommand | undefined {
+    if (this.#unindexed !== undefined) this.#index(this.#unindexed);
     const last = this.#last;
     if (last.size === 0 && this.#exclusive === undefined) return undefined;
     const keys = this.#conflictKeysOf(plan);
@@ -70,16 +76,10 @@ export class PlanRunner {
 
   /** `previous` is the plan's predecessor. The caller must pass `place` to `end` in any case. */
   add(place: OrderedCommand, plan: CommandPlan, previous: OrderedCommand | undefined): void {
-    const keys = this.#conflictKeysOf(plan);
-    place.keys = keys;
+    if (this.#unindexed !== undefined) this.#index(this.#unindexed);
+    place.keys = this.#conflictKeysOf(plan);
     place.previous = previous;
-    if (typeof keys === 'number') this.#last.set(keys, place);
-    else if (keys !== undefined) for (const key of keys) this.#last.set(key, place);
-    else {
-      // Clearing allocates a new table.
-      if (this.#last.size > 0) this.#last.clear();
-      this.#exclusive = place;
-    }
+    this.#unindexed = place;
   }
 
   /** Calls `start` when an added command may start, with its plan renewed, and never during another's reply. */
@@ -103,7 +103,8 @@ export class PlanRunner {
       next.previous = undefined;
       next.listeners = undefined;
       if (this.#exclusive === next) this.#exclusive = undefined;
-      if (typeof keys === 'number') this.#release(keys, next);
+      if (this.#unindexed === next) this.#unindexed = undefined;
+      else if (typeof keys === 'number') this.#release(keys, next);
       else if (keys !== undefined) for (const key of keys) this.#release(key, next);
       if (listeners !== undefined) for (const listener of listeners) listener();
     }
@@ -114,6 +115,18 @@ export class PlanRunner {
     if (plan.isBarrier || (plan.isUnsharded && !isEmbedded)) return undefined;
     const { keys } = plan;
     return isEmbedded || typeof keys === 'number' || keys.size > 0 ? keys : (this.#placeholderKey += 1);
+  }
+
+  #index(place: OrderedCommand): void {
+    const { keys } = place;
+    this.#unindexed = undefined;
+    if (typeof keys === 'number') this.#last.set(keys, place);
+    else if (keys !== undefined) for (const key of keys) this.#last.set(key, place);
+    else {
+      // Clearing allocates a new table.
+      if (this.#last.size > 0) this.#last.clear();
+      this.#exclusive = place;
+    }
   }
 
   #release(key: number, place: OrderedCommand): void {
