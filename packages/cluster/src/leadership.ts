@@ -268,7 +268,17 @@ export class Leadership {
 
   receive(from: number, message: Message, nowMs: number): void {
     this.#context.nowMs = nowMs;
-    this.#dispatch(from, message);
+    switch (message.type) {
+      case 'append':
+        if (message.receipt !== undefined) this.#leader.onAck(from, piggybackedAckToAckMessage(message.receipt));
+        return this.#follower.onAppend(from, message);
+      case 'ack':
+        return this.#leader.onAck(from, message);
+      case 'ballot':
+        return this.#elections.onBallot(from, message);
+      case 'hints':
+        return this.hints.onMessage(from, message);
+    }
   }
 
   /**
@@ -346,7 +356,7 @@ export class Leadership {
     this.#leader.durable(batch);
     this.#follower.durable(batch);
     const { node, outbox } = this.#context;
-    if (outbox.holdsMessages) for (const message of outbox.release(batch, node)) this.#dispatch(node, message);
+    if (outbox.holdsMessages) for (const message of outbox.release(batch, node)) this.receive(node, message, nowMs);
   }
 
   /**
@@ -527,20 +537,6 @@ export class Leadership {
 
   takeNotices(): readonly ReplicationNoticeToLocalNode[] {
     return this.#context.outbox.takeNotices();
-  }
-
-  #dispatch(from: number, message: Message): void {
-    switch (message.type) {
-      case 'append':
-        if (message.receipt !== undefined) this.#leader.onAck(from, piggybackedAckToAckMessage(message.receipt));
-        return this.#follower.onAppend(from, message);
-      case 'ack':
-        return this.#leader.onAck(from, message);
-      case 'ballot':
-        return this.#elections.onBallot(from, message);
-      case 'hints':
-        return this.hints.onMessage(from, message);
-    }
   }
 
   /**

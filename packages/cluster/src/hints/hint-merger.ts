@@ -35,6 +35,8 @@ interface Confirmation {
 export class HintMerger {
   /** The number of merged hints, by holder. The code that reads this map clears it. */
   readonly merged: Map<number, number> = new Map();
+  /** Whether `mergeQueued` has work: a hint has been added since it last found the queue empty. */
+  isActive = false;
   readonly #context: ReplicationProtocolContext;
   readonly #leader: Leader;
   readonly #local: LocalHintHolder;
@@ -50,12 +52,14 @@ export class HintMerger {
 
   /** Merges the hint now, or queues it if this turn has no time left. */
   add(holder: number, hint: Hint): void {
+    this.isActive = true;
     const isMerged = this.#unmerged.isEmpty && this.#context.attemptMerge(() => void this.#merge(holder, hint));
     if (!isMerged) this.#unmerged.add(holder, hint);
   }
 
   mergeQueued(): void {
-    if (this.#unmerged.isEmpty) return this.#unmerged.forgetOutcomes();
+    this.isActive = !this.#unmerged.isEmpty;
+    if (!this.isActive) return this.#unmerged.forgetOutcomes();
     const mergeNext = (): void => this.#unmerged.mergeNext((holder, hint) => this.#merge(holder, hint));
     while (!this.#unmerged.isEmpty) if (!this.#context.attemptMerge(mergeNext)) break;
     this.#context.flushSoon();

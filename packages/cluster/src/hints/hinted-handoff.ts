@@ -304,7 +304,7 @@ export class HintedHandoff {
       if (this.#newBytes > 0 && this.#interval === 'none' && this.#context.batchesHints) this.#interval = 'collecting';
       this.#newBytes = 0;
     }
-    this.#merger.mergeQueued();
+    if (this.#merger.isActive) this.#merger.mergeQueued();
   }
 
   #sendDeferredAppends(): void {

@@ -16,6 +16,7 @@ import { assert } from '@torc/base/assert';
 import type { ReplicationProtocolDeps } from '@torc/cluster/replication/protocol-context';
 import type { ReplicaComparisonRequest, RunningReplicaComparison } from '@torc/cluster/replication/changes';
 import { decodeReplicationMessage, encodeReplicationMessageInParts } from '@torc/cluster/replication/codec/codec';
+import { MessageItemWriter } from '@torc/cluster/replication/codec/item-writer';
 import {
   LEADER_OPTIONS,
   type LeaderOptions,
@@ -125,6 +126,7 @@ export class ReplicationHost {
   readonly #deps: ReplicationHostDeps;
   readonly #lifecycle = new ReplicationLifecycle();
   readonly #placing: ReplicaPlacementApplier;
+  readonly #writer = new MessageItemWriter(REPLICATION_SEND_BUFFER);
   /**
    * The peers to which a new replication stream must be opened, each with the earliest time at which that may happen.
    * The stream is opened only after the peer has also confirmed that this node's disk is not a stale copy.
@@ -207,7 +209,7 @@ export class ReplicationHost {
     this.#protocol = this.#createProtocol();
     ring.onChange(() => this.wake());
     recoveryStatus.onDoubt(() => this.#restart());
-    peers.handlers.onMessage('lead', (from, { body }) => this.#receive(from, body));
+    peers.handlers.onMessage('lead', this.#receive);
     peers.handlers.onRound(() => this.#ticker.poll());
     peers.handlers.on('reached', (peer) => this.#onReached(peer));
     peers.handlers.on('lost', (peer) => this.#onLost(peer));
@@ -463,7 +465,7 @@ export class ReplicationHost {
   }
 
   /** Handles a replication message from a peer. Returns false if the connection must be closed. */
-  #receive(from: number, body: Uint8Array): boolean {
+  readonly #receive = (from: number, { body }: { readonly body: Uint8Array }): boolean => {
     const message = tryDecode(() => decodeReplicationMessage(body));
     if (message === undefined) return false;
     this.#observer?.onActivity(from);
@@ -475,7 +477,7 @@ export class ReplicationHost {
     const isAccepted = this.recovery.receive(leadership, from, message);
     this.wake();
     return isAccepted;
-  }
+  };
 
   #beginStreams(leadership: Leadership, nowMs: number): void {
     const { peers, recoveryStatus } = this.#deps;
@@ -584,7 +586,7 @@ export class ReplicationHost {
   /** Encodes a message into its connection's send queue. Returns false if it was not accepted. */
   #enqueue({ to, message, isDeferred }: OutgoingMessage): boolean {
     const { node, peers } = this.#deps;
-    const { body, moreParts } = encodeReplicationMessageInParts(message, REPLICATION_SEND_BUFFER);
+    const { body, moreParts } = encodeReplicationMessageInParts(message, this.#writer);
     const lead = { kind: 'lead', stamp: node.stamps.last, body, moreParts } as const;
     if (message.type === 'ack') return peers.sendBack(to, lead);
     return isDeferred === true ? peers.sendDeferred(to, lead) : peers.send(to, lead);

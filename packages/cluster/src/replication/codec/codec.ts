@@ -21,16 +21,25 @@ export function encodeReplicationMessage(message: Message): Uint8Array {
   return moreParts === undefined ? body : concatBytes([body, ...moreParts]);
 }
 
-/** The parts may be views of `scratch` and of the message's long fields, and are valid until one of these changes. */
-export function encodeReplicationMessageInParts(message: Message, scratch?: Uint8Array): MessageParts {
-  const writer = new MessageItemWriter(scratch);
-  writer.u8(VERSION);
-  writer.u8(TYPES.indexOf(message.type));
-  writer.head();
-  writeBody(writer, message);
-  const { sizeBytes } = writer;
-  if (sizeBytes > LIMITS.messageBytes) throw new CodecError(`replication message too large: ${sizeBytes} bytes`);
-  return writer.parts();
+/**
+ * The parts may be views of the writer's room and of the message's long fields, and are valid until one of these
+ * changes. The writer is left empty.
+ */
+export function encodeReplicationMessageInParts(
+  message: Message,
+  writer: MessageItemWriter = new MessageItemWriter(),
+): MessageParts {
+  try {
+    writer.u8(VERSION);
+    writer.u8(TYPES.indexOf(message.type));
+    writer.head();
+    writeBody(writer, message);
+    const { sizeBytes } = writer;
+    if (sizeBytes > LIMITS.messageBytes) throw new CodecError(`replication message too large: ${sizeBytes} bytes`);
+    return writer.parts();
+  } finally {
+    writer.reset();
+  }
 }
 
 export function decodeReplicationMessage(bytes: Uint8Array): Message {

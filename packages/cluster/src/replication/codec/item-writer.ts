@@ -29,6 +29,16 @@ export class MessageItemWriter extends ByteWriter {
   /** Each long field, with the offset in this writer's buffer at which it belongs. */
   #longFields: { readonly at: number; readonly bytes: Uint8Array }[] | undefined;
   #longFieldBytes = 0;
+  readonly #room = this.bytes;
+
+  /** Prepares for the next message, and drops the references to long fields and to a grown buffer. */
+  reset(): void {
+    this.bytes = this.#room;
+    this.end = 0;
+    this.#items = 0;
+    this.#longFields = undefined;
+    this.#longFieldBytes = 0;
+  }
 
   get sizeBytes(): number {
     return this.end + this.#longFieldBytes;

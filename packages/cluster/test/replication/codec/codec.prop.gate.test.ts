@@ -10,6 +10,7 @@ import {
   encodeReplicationMessageInParts,
 } from '../../../src/replication/codec/codec.ts';
 import { NO_LOG_ENTRIES, packEntries } from '../../../src/replication/codec/entries.ts';
+import { MessageItemWriter } from '../../../src/replication/codec/item-writer.ts';
 import { REPLICATION_LIMITS as LIMITS } from '../../../src/replication/codec/limits.ts';
 import type { ElectionMessage, VoteRequest, Append, Message } from '../../../src/replication/messages.ts';
 import { arbitraryMessage } from './arbitrary-message.ts';
@@ -53,9 +54,12 @@ test('long fields are not copied, and the parts decode to the same message', () 
   const term = { placement: 1, count: 2, node: 3 };
   const pieces = [{ partition: 4, term, changes: changes.subarray(9), isFirst: false, inPlace: false }];
   const append = { ...APPEND, entries, pieces, horizon: 77 };
-  const { body, moreParts = [] } = encodeReplicationMessageInParts(append, new Uint8Array(1000));
+  const writer = new MessageItemWriter(1000);
+  const { body, moreParts = [] } = encodeReplicationMessageInParts(append, writer);
   assert.equal(moreParts.filter(({ buffer }) => buffer === changes.buffer).length, 2);
   assert.deepEqual(decodeReplicationMessage(concatBytes([body, ...moreParts])), append);
+  const next = { body: encodeReplicationMessage(APPEND), moreParts: undefined };
+  assert.deepEqual(encodeReplicationMessageInParts(APPEND, writer), next, 'the writer can be reused');
 });
 
 test('every replication message survives an encoding round trip', async () => {
