@@ -2,7 +2,8 @@
  * A bounds-checked cursor over an encoded message or document. A read past the end throws a `CodecError` before any
  * memory is allocated, so a corrupt length cannot cause a large allocation.
  */
-import { readF64, readU16, readU32, readU53 } from './bytes.ts';
+import { ByteRange } from './byte-range.ts';
+import { dataViewOf, readF64, readU16, readU32, readU53 } from './bytes.ts';
 import { CodecError } from './errors.ts';
 
 /** Maximum size of a varint that holds a safe integer. */
@@ -15,6 +16,7 @@ export class ByteReader {
   readonly #start: number;
   readonly #end: number;
   #at: number;
+  #words: DataView | undefined;
 
   constructor(what: string, bytes: Uint8Array, start = 0, end: number = bytes.length) {
     this.#what = what;
@@ -95,6 +97,12 @@ export class ByteReader {
   raw(length: number): Uint8Array {
     const at = this.take(length);
     return this.bytes.subarray(at, at + length);
+  }
+
+  /** Like `raw`, but cheaper if it is called many times. */
+  range(length: number): ByteRange {
+    const at = this.take(length);
+    return new ByteRange(this.bytes, (this.#words ??= dataViewOf(this.bytes)), at, at + length);
   }
 
   /** Throws unless at least `length` bytes remain. */

@@ -34,6 +34,7 @@ export type RequestTarget = Pick<CommandPlan, 'call' | 'command' | 'level' | 'ra
 /** A command that runs on a single leader. Its arguments are kept encoded, and decoded only on demand. */
 export class ForwardedCall extends RoutedRequest implements CallArgsAndSession {
   readonly call: Call;
+  readonly session: Session;
   readonly command: Command;
   readonly sink: ReplySink;
 
@@ -51,16 +52,13 @@ export class ForwardedCall extends RoutedRequest implements CallArgsAndSession {
     // This saves the router a clock read.
     if (origin.deadlineMs === undefined) this.timeoutMs = timeoutMs;
     this.call = call;
+    this.session = session;
     this.command = command;
     this.sink = sink;
   }
 
   get args(): CommandArgs {
     return decodeArgs(this.body);
-  }
-
-  get session(): Session {
-    return this.call.session;
   }
 
   /** Sends the request in its client's order. */
@@ -71,8 +69,8 @@ export class ForwardedCall extends RoutedRequest implements CallArgsAndSession {
 
   onEnd(outcome: RequestOutcome): void {
     const command = this.command;
-    if (this.writes) recordWriteForWaitCommand(this.call.session, this.rangeId, outcome);
-    else recordReadForExec(this.call.session, outcome);
+    if (this.writes) recordWriteForWaitCommand(this.session, this.rangeId, outcome);
+    else recordReadForExec(this.session, outcome);
     if (outcome.outcome === 'answered' && command.onLeaderReply === undefined && !hasPubSubMessages(outcome.reply)) {
       this.sink.settle(replyBytesOfLeaderResult(outcome.reply), leaderExecutionTimeUsOf(outcome.reply), this);
     } else

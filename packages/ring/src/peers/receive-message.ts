@@ -39,9 +39,9 @@ export function receiveMessage(
 }
 
 /** Runs the decoder of a message body. Returns `undefined` if the body is malformed. */
-export function tryDecode<T>(decode: () => T): T | undefined {
+export function tryDecode<T, Args extends unknown[]>(decode: (...args: Args) => T, ...args: Args): T | undefined {
   try {
-    return decode();
+    return decode(...args);
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
     return undefined;

@@ -466,7 +466,7 @@ export class ReplicationHost {
 
   /** Handles a replication message from a peer. Returns false if the connection must be closed. */
   readonly #receive = (from: number, { body }: { readonly body: Uint8Array }): boolean => {
-    const message = tryDecode(() => decodeReplicationMessage(body));
+    const message = tryDecode(decodeReplicationMessage, body);
     if (message === undefined) return false;
     this.#observer?.onActivity(from);
     if (message.type === 'append') this.#hasReceivedAppend = true;

@@ -2,10 +2,9 @@
  * Encodes forwarded commands and their results (`docs/internals/protocols/forwarded-commands.md`). Malformed bytes
  * throw a `CodecError`. The byte fields of a decoded message are views of its buffer, not copies.
  */
-import { ByteRange } from '@torc/base/byte-range';
+import type { ByteRange } from '@torc/base/byte-range';
 import { ByteReader } from '@torc/base/byte-reader';
 import type { ByteWriter } from '@torc/base/byte-writer';
-import { dataViewOf } from '@torc/base/bytes';
 import { type Level, encodeLevel, decodeLevel } from '@torc/base/consistency-level';
 import { writeVarint } from '@torc/base/varint';
 import type { RequestRole, SlotRanges } from '../request.ts';
@@ -233,12 +232,12 @@ export function decodeCommandMessage(bytes: Uint8Array): CommandMessage {
   const reader: ByteReader = new ByteReader('a forwarded-command message', bytes);
   const version = reader.u8();
   if (version !== VERSION) throw reader.error(`unsupported version ${version}; this node supports version ${VERSION}`);
-  const message = readMessage(reader, bytes);
+  const message = readMessage(reader);
   reader.require(reader.isDone, 'bytes are left over');
   return message;
 }
 
-function readMessage(reader: ByteReader, bytes: Uint8Array): CommandMessage {
+function readMessage(reader: ByteReader): CommandMessage {
   switch (reader.u8()) {
     case COMMANDS:
       return {
@@ -248,7 +247,7 @@ function readMessage(reader: ByteReader, bytes: Uint8Array): CommandMessage {
         commands: readList(reader, readCommand),
       };
     case RESULTS:
-      return { type: 'results', nowMs: reader.varint(), results: readResults(reader, bytes) };
+      return { type: 'results', nowMs: reader.varint(), results: readList(reader, readResult) };
     case ACCEPTANCES:
       return { type: 'acceptances', attempts: readList(reader, readAttemptId) };
     default:
@@ -297,17 +296,11 @@ function readGap(reader: ByteReader, index: number): number {
   return gap;
 }
 
-function readResults(reader: ByteReader, bytes: Uint8Array): ForwardedResult[] {
-  const words = dataViewOf(bytes);
-  return readList(reader, () => readResult(reader, bytes, words));
-}
-
-function readResult(reader: ByteReader, bytes: Uint8Array, words: DataView): ForwardedResult {
+function readResult(reader: ByteReader): ForwardedResult {
   const count = reader.varint();
   const attempt = reader.varint();
   const kind = RESULT_KINDS[reader.u8()];
   reader.require(kind !== undefined, 'unknown result kind');
   const leader = reader.varint();
-  const start = reader.take(reader.varint());
-  return { count, attempt, kind, leader, reply: new ByteRange(bytes, words, start, reader.at) };
+  return { count, attempt, kind, leader, reply: reader.range(reader.varint()) };
 }

@@ -35,6 +35,7 @@ export interface ForwardedRequestSender {
 export class ForwardedRequest implements RequestId, ForwardedResult {
   readonly node: number;
   readonly boot: number;
+  readonly sentMs: number;
   readonly count: number;
   readonly attempt: number;
   readonly partition: number;
@@ -92,6 +93,7 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
     this.#sender = sender;
     this.node = sender.node;
     this.boot = sender.bootId;
+    this.sentMs = sender.sentMs;
     this.count = command.count;
     this.attempt = command.attempt;
     this.partition = partition;
@@ -105,10 +107,6 @@ export class ForwardedRequest implements RequestId, ForwardedResult {
     this.hintedSlots = command.hintedSlots;
     this.isOrdinary = this.role === 'command' && this.level === 'quorum' && !this.isRetry;
     this.body = command.body;
-  }
-
-  get sentMs(): number {
-    return this.#sender.sentMs;
   }
 
   /** Whether the time within which the command had to start has passed. */

@@ -144,7 +144,7 @@ export class Router implements RouterApi, ReplicationObserver {
     this.local = this.#makeFastPath();
     this.local.use(leaders.leadership);
     leaders.observe(this);
-    peers.handlers.onMessage('run', (from, { body }) => this.#receive(from, body));
+    peers.handlers.onMessage('run', (from, { body }) => tryDecode(this.#receive, from, body) === true);
     peers.handlers.on('lost', (peer) => this.#onLost(peer));
     peers.handlers.on('left', (peer) => this.#onLeft(peer));
   }
@@ -318,7 +318,8 @@ export class Router implements RouterApi, ReplicationObserver {
     this.#executor.endTurn(nowMs);
     this.#coordinator.endTurn(nowMs);
     this.#isEndingTurn = false;
-    this.#deps.node.keyChanges.relay?.flush();
+    const { keyChanges } = this.#deps.node;
+    if (keyChanges.isActive) keyChanges.relay?.flush();
     if (this.#withheld.isActive) this.#withheld.flush();
     if (this.#offers.isActive) this.#offers.flush();
     this.#forwarding.flush(nowMs, this.#onUnsent);
@@ -354,23 +355,20 @@ export class Router implements RouterApi, ReplicationObserver {
     this.#deps.leaders.wake();
   }
 
-  /** Handles a peer's commands, or the results of this node's commands. Returns false for a malformed message. */
-  #receive(from: number, body: Uint8Array): boolean {
+  /** Handles a peer's commands, or the results of this node's commands. Throws a `CodecError` if they are malformed. */
+  readonly #receive = (from: number, body: Uint8Array): true => {
     const nowMs = this.#deps.node.ports.clock.monotonicMs();
-    const receive = (): boolean => {
-      const message = decodeCommandMessage(body);
-      this.#coordinator.onMessage(from);
-      if (message.type !== 'results') this.#deps.leaders.wake();
-      if (message.type === 'commands') this.#serve(from, message, nowMs);
-      else if (message.type === 'acceptances') this.#withheld.onAccepted(from, message.attempts);
-      else {
-        this.#forwarding.clocks.update(from, message.nowMs, nowMs);
-        for (const end of message.results) this.#onResult(from, end, nowMs);
-      }
-      return true;
-    };
-    return tryDecode(receive) === true;
-  }
+    const message = decodeCommandMessage(body);
+    this.#coordinator.onMessage(from);
+    if (message.type !== 'results') this.#deps.leaders.wake();
+    if (message.type === 'commands') this.#serve(from, message, nowMs);
+    else if (message.type === 'acceptances') this.#withheld.onAccepted(from, message.attempts);
+    else {
+      this.#forwarding.clocks.update(from, message.nowMs, nowMs);
+      for (const end of message.results) this.#onResult(from, end, nowMs);
+    }
+    return true;
+  };
 
   #onResult(from: number, end: ForwardedResult, nowMs: number): void {
     // An answer leaves no work for the end of the turn, except to start a successor, which schedules that itself.
