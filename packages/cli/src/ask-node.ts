@@ -4,7 +4,7 @@ import { ConnectionLost, DEFAULT_PIPELINE_LIMITS, Pipeline } from '@torc/client/
 import { formatHostPort } from '@torc/client/connection/redis-url';
 import { isAuthError, connectionSetupOf, type Credentials } from '@torc/client/connection/setup';
 import type { NodeStatusWithClockOffset } from '@torc/server/health/cluster-view';
-import { AskError } from '@torc/server/net/ask-server';
+import { AskError, replyText } from '@torc/server/net/ask-server';
 import type { NodeStatus } from '@torc/server/status';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
@@ -74,6 +74,20 @@ export async function sendCommandToNode(
     clearTimeout(timer);
     pipeline.close();
   }
+}
+
+/** Like `sendCommandToNode`, for a command that replies with JSON. An error reply rejects with an `AskError` too. */
+export async function askForJson<Answer>(
+  endpoint: NodeEndpoint,
+  words: readonly string[],
+  waitMs?: number,
+): Promise<Answer> {
+  return parseJsonReply(endpoint, replyText(await sendCommandToNode(endpoint, words, waitMs)));
+}
+
+export function parseJsonReply<Answer>({ host, port }: NodeEndpoint, reply: string): Answer {
+  if (!reply.startsWith('-')) return JSON.parse(reply) as Answer;
+  throw new AskError(`${formatHostPort(host, port)} refused: ${reply.slice(1)}`);
 }
 
 export function noResponseError(address: string, when: string): AskError {

@@ -1,8 +1,7 @@
 /** Queries members for the autoscaler's status and inputs. Every failure is an `AskError`. */
-import { formatHostPort } from '@torc/client/connection/redis-url';
 import type { AutoscaleStatus, ClusterLoadMetrics } from '@torc/server/autoscale/autoscale-settings';
-import { AskError, replyText } from '@torc/server/net/ask-server';
-import { sendCommandToNode, type NodeEndpoint, fetchNodeStatus } from '../ask-node.ts';
+import { AskError } from '@torc/server/net/ask-server';
+import { type NodeEndpoint, fetchNodeStatus, askForJson } from '../ask-node.ts';
 
 /** Request timeout. It exceeds the timeout with which the queried member in turn queries the other members. */
 const WAIT_MS = 10_000;
@@ -12,12 +11,12 @@ const WAIT_MS = 10_000;
  * reported by the node that the command connected to.
  */
 export async function askAutoscalerStatus(endpoint: NodeEndpoint): Promise<AutoscaleStatus> {
-  const status = await askMember<AutoscaleStatus>(endpoint);
+  const status = await askForJson<AutoscaleStatus>(endpoint, ['TORC.AUTOSCALE'], WAIT_MS);
   if (status.runner === null || status.runner === status.node) return status;
   const place = (await fetchNodeStatus(endpoint)).places?.[status.runner];
   try {
     if (place === undefined) throw new AskError('its address is not known');
-    return await askMember<AutoscaleStatus>({ ...endpoint, host: place.host, port: place.respPort });
+    return await askForJson({ ...endpoint, host: place.host, port: place.respPort }, ['TORC.AUTOSCALE'], WAIT_MS);
   } catch (error) {
     if (!(error instanceof AskError)) throw error;
     throw new AskError(
@@ -28,11 +27,5 @@ export async function askAutoscalerStatus(endpoint: NodeEndpoint): Promise<Autos
 }
 
 export function askClusterLoadMetrics(endpoint: NodeEndpoint): Promise<ClusterLoadMetrics> {
-  return askMember(endpoint, 'LOOK');
-}
-
-async function askMember<T>(endpoint: NodeEndpoint, ...words: readonly string[]): Promise<T> {
-  const answer = replyText(await sendCommandToNode(endpoint, ['TORC.AUTOSCALE', ...words], WAIT_MS));
-  if (!answer.startsWith('-')) return JSON.parse(answer) as T;
-  throw new AskError(`${formatHostPort(endpoint.host, endpoint.port)} refused: ${answer.slice(1)}`);
+  return askForJson(endpoint, ['TORC.AUTOSCALE', 'LOOK'], WAIT_MS);
 }

@@ -4,7 +4,7 @@ import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { AskError } from '@torc/server/net/ask-server';
 import { Command, InvalidArgumentError, Option } from 'commander';
 import { type JsonTextOrHexBytes, toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
-import { sendCommandToNode } from '../ask-node.ts';
+import { askForJson } from '../ask-node.ts';
 import { BackupError } from '../backup/backup-error.ts';
 import { ExportFile } from '../export/export-file.ts';
 import { type ExportFormat, jsonLinesFormat, rdbFormat } from '../export/export-format.ts';
@@ -134,9 +134,7 @@ async function write(
 /** Returns 0 if the node gives no estimate, for example because the user may not ask for it. */
 async function estimateKeys(flags: NodeConnectionFlags, dbs: readonly number[]): Promise<number> {
   try {
-    const reply = await sendCommandToNode(flags, ['TORC.DB', 'LIST']);
-    if (!(reply instanceof Uint8Array)) return 0;
-    const all = JSON.parse(Buffer.from(reply).toString()) as { db: number; keys: number | null }[];
+    const all = await askForJson<{ db: number; keys: number | null }[]>(flags, ['TORC.DB', 'LIST']);
     return all.reduce((sum, { db, keys }) => sum + (dbs.includes(db) ? (keys ?? 0) : 0), 0);
   } catch (error) {
     if (!(error instanceof AskError)) throw error;

@@ -3,9 +3,9 @@ import process from 'node:process';
 import type { HotSpotReport } from '@torc/server/status';
 import { Command } from 'commander';
 import { formatHostPort } from '@torc/client/connection/redis-url';
-import { AskError, replyText } from '@torc/server/net/ask-server';
+import { AskError } from '@torc/server/net/ask-server';
 import { type ClusterView, mergePartitionLeaderReports } from '@torc/server/health/cluster-view';
-import { sendCommandToNode, type NodeEndpoint, fetchNodeStatus } from '../ask-node.ts';
+import { type NodeEndpoint, fetchNodeStatus, askForJson } from '../ask-node.ts';
 import { integerParser } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { accessStatsText, type PartitionLeaders, aggregateAccessStats } from '../hot-keys/access-stats.ts';
@@ -62,10 +62,8 @@ async function hot({ host, port, credentials, count, json }: HotFlags): Promise<
   return Object.keys(heat.unknown).length === 0 ? 0 : 1;
 }
 
-async function askHeat(endpoint: NodeEndpoint): Promise<HotSpotReport> {
-  const answer = replyText(await sendCommandToNode(endpoint, ['TORC.HOT']));
-  if (!answer.startsWith('-')) return JSON.parse(answer) as HotSpotReport;
-  throw new AskError(`${formatHostPort(endpoint.host, endpoint.port)} refused: ${answer.slice(1)}`);
+function askHeat(endpoint: NodeEndpoint): Promise<HotSpotReport> {
+  return askForJson(endpoint, ['TORC.HOT']);
 }
 
 function classesOf(view: ClusterView): PartitionLeaders[] {

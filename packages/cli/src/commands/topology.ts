@@ -1,10 +1,8 @@
 /** `torc topology`: lists recent topology changes, or replaces the voters of a ring that has lost most of them. */
 import process from 'node:process';
 import { Argument, Command } from 'commander';
-import { formatHostPort } from '@torc/client/connection/redis-url';
-import { AskError, replyText } from '@torc/server/net/ask-server';
 import type { TopologyHistory, VoterRecoveryReport } from '@torc/server/status';
-import { sendCommandToNode } from '../ask-node.ts';
+import { askForJson, type NodeEndpoint } from '../ask-node.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
@@ -45,24 +43,27 @@ export function topologyCommand(): Command {
   });
   return command.action((action: 'history' | 'recover', flags: TopologyFlags) => {
     restrictFlags(command, ['--accept-loss'], action === 'recover', 'torc topology recover');
-    return runAndPrintExpectedErrors(() => (action === 'history' ? history(flags) : recover(flags)));
+    const endpoint = { host: flags.host, port: flags.port, credentials: flags.credentials };
+    return runAndPrintExpectedErrors(() =>
+      action === 'history' ? history(endpoint, flags) : recover(endpoint, flags),
+    );
   });
 }
 
-async function history(flags: TopologyFlags): Promise<number> {
-  const told = JSON.parse(await askMember(flags, 'TORC.TOPOLOGY')) as TopologyHistory;
+async function history(endpoint: NodeEndpoint, flags: TopologyFlags): Promise<number> {
+  const told = await askForJson<TopologyHistory>(endpoint, ['TORC.TOPOLOGY'], WAIT_MS);
   if (flags.json) printJson(told);
   else process.stdout.write(historyText(told));
   return 0;
 }
 
-async function recover(flags: TopologyFlags): Promise<number> {
-  const report = JSON.parse(await askMember(flags, 'TORC.VOTERS')) as VoterRecoveryReport;
+async function recover(endpoint: NodeEndpoint, flags: TopologyFlags): Promise<number> {
+  const report = await askForJson<VoterRecoveryReport>(endpoint, ['TORC.VOTERS'], WAIT_MS);
   if (!flags.json) process.stdout.write(votersText(report));
   const isTried = flags.acceptLoss && report.verdict === 'possible';
   // Send the node the list of unreachable members that was shown to the user. The node appoints new voters only if that
   // list is still accurate, so `--accept-loss` covers only the members that the user saw.
-  const recovered = isTried && (await askMember(flags, 'TORC.VOTERS', report.silent.join())) === '1';
+  const recovered = isTried && (await askForJson(endpoint, ['TORC.VOTERS', report.silent.join()], WAIT_MS)) === 1;
   if (flags.json) printJson({ ...report, recovered });
   else process.stdout.write(outcomeText(report, flags.acceptLoss, recovered));
   return recovered || (report.verdict === 'needless' && !flags.acceptLoss) ? 0 : 1;
@@ -74,15 +75,6 @@ function outcomeText({ verdict }: VoterRecoveryReport, isAccepted: boolean, reco
   if (isAccepted)
     return 'The recovery did not finish, or the set of reachable members has changed. Run the command again.\n';
   return 'Nothing was changed. If the unreachable members are permanently lost: torc topology recover --accept-loss\n';
-}
-
-async function askMember(
-  { host, port, credentials }: NodeConnectionFlags,
-  ...words: readonly string[]
-): Promise<string> {
-  const answer = replyText(await sendCommandToNode({ host, port, credentials }, words, WAIT_MS));
-  if (!answer.startsWith('-')) return answer;
-  throw new AskError(`${formatHostPort(host, port)} refused: ${answer.slice(1)}`);
 }
 
 function historyText({ epoch, voters, isAgreed, changes }: TopologyHistory): string {

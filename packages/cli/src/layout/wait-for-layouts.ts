@@ -1,15 +1,7 @@
 /** Waits for layout changes and shows their progress. The changes continue if this process exits. */
-import process from 'node:process';
-import { setTimeout as sleep } from 'node:timers/promises';
-import { AskError } from '@torc/server/net/ask-server';
 import type { DatabaseStatus } from '@torc/server/status';
-import { createProgressLine } from '../convergence/progress.ts';
 import type { MembershipChangePoller } from '../membership-changes/ask-changes.ts';
-import {
-  EXIT_INTERRUPTED,
-  CHANGE_POLL_INTERVAL_MS,
-  NO_RESPONSE_TIMEOUT_MS,
-} from '../membership-changes/wait-for-changes.ts';
+import { followChange } from '../membership-changes/wait-for-changes.ts';
 
 /** Returns one line for each unfinished change. */
 export function pendingShardingLayoutChangeLines(all: readonly DatabaseStatus[]): string[] {
@@ -30,31 +22,9 @@ export async function waitForShardingLayoutChanges(
   first: readonly DatabaseStatus[],
   followed: readonly number[],
 ): Promise<readonly DatabaseStatus[]> {
-  const progressIn = (all: readonly DatabaseStatus[]): string | undefined =>
+  const progressOf = (all: readonly DatabaseStatus[]): string | undefined =>
     pendingShardingLayoutChangeLines(all.filter(({ db }) => followed.includes(db)))[0];
-  if (progressIn(first) === undefined) return first;
+  if (progressOf(first) === undefined) return first;
   await list.discoverMembers();
-  const line = createProgressLine();
-  const leave = (): void => {
-    line.end();
-    process.stderr.write('The change continues in the background. Use torc db to see its progress.\n');
-    process.exit(EXIT_INTERRUPTED);
-  };
-  process.once('SIGINT', leave);
-  try {
-    for (let [latest, heardMs] = [first, performance.now()]; ;) {
-      const text = progressIn(latest);
-      if (text === undefined) return latest;
-      line.show(() => text);
-      await sleep(CHANGE_POLL_INTERVAL_MS);
-      try {
-        [latest, heardMs] = [await list.databases(), performance.now()];
-      } catch (error) {
-        if (!(error instanceof AskError) || performance.now() - heardMs > NO_RESPONSE_TIMEOUT_MS) throw error;
-      }
-    }
-  } finally {
-    process.off('SIGINT', leave);
-    line.end();
-  }
+  return followChange(first, { advice: 'Use torc db to see its progress.', progressOf, poll: () => list.databases() });
 }

@@ -2,10 +2,9 @@
  * Sends requests about membership changes. Polling falls back to other members, because the member that the command
  * connected to may be leaving the ring.
  */
-import { formatHostPort } from '@torc/client/connection/redis-url';
 import { AskError, replyText } from '@torc/server/net/ask-server';
 import type { MembershipChangeStatus, DatabaseStatus, RefusedTopologyChange, NodeStatus } from '@torc/server/status';
-import { sendCommandToNode, type NodeEndpoint, fetchNodeStatus } from '../ask-node.ts';
+import { sendCommandToNode, type NodeEndpoint, fetchNodeStatus, askForJson, parseJsonReply } from '../ask-node.ts';
 
 /** Request timeout. It exceeds the node's own timeout for committing a membership change. */
 const WAIT_MS = 30_000;
@@ -20,7 +19,7 @@ export async function sendAdminCommandForJson<Answer>(
   const reply = replyText(await sendCommandToNode(endpoint, words, WAIT_MS));
   const [, code, message = ''] = REFUSAL.exec(reply) ?? [];
   return code === undefined
-    ? jsonOf<Answer>(endpoint, reply)
+    ? parseJsonReply<Answer>(endpoint, reply)
     : { refused: code as RefusedTopologyChange['refused'], message };
 }
 
@@ -45,16 +44,12 @@ export class MembershipChangePoller {
 
   /** Returns the changes, oldest first. Rejects with an `AskError` if no member responds. */
   read(): Promise<readonly MembershipChangeStatus[]> {
-    return this.#tryMembers(async (endpoint) =>
-      jsonOf<MembershipChangeStatus[]>(endpoint, replyText(await sendCommandToNode(endpoint, ['TORC.MOVES']))),
-    );
+    return this.#tryMembers((endpoint) => askForJson(endpoint, ['TORC.MOVES']));
   }
 
   /** Like `read`, for the databases and their layout changes. */
   databases(): Promise<readonly DatabaseStatus[]> {
-    return this.#tryMembers(async (endpoint) =>
-      jsonOf<DatabaseStatus[]>(endpoint, replyText(await sendCommandToNode(endpoint, ['TORC.DB', 'LIST']))),
-    );
+    return this.#tryMembers((endpoint) => askForJson(endpoint, ['TORC.DB', 'LIST']));
   }
 
   async #tryMembers<Answer>(work: (endpoint: NodeEndpoint) => Promise<Answer>): Promise<Answer> {
@@ -71,9 +66,4 @@ export class MembershipChangePoller {
     }
     throw failure;
   }
-}
-
-function jsonOf<Answer>({ host, port }: NodeEndpoint, reply: string): Answer {
-  if (!reply.startsWith('-')) return JSON.parse(reply) as Answer;
-  throw new AskError(`${formatHostPort(host, port)} refused: ${reply.slice(1)}`);
 }
