@@ -22,9 +22,8 @@ import type { AutoscaleSettings } from './autoscale/autoscale-settings.ts';
 import { requireUnlocked } from './directory/directory-lock.ts';
 import { createHealthReportHandler } from './health/member-report.ts';
 import type { ClientSocketOptions } from './net/client-ports.ts';
-import { requireFreePort } from './net/listen.ts';
+import { requireFreePort, ServicePortError } from './net/listen.ts';
 import { freeSocketPath } from './net/unix-socket.ts';
-import { HttpPortError } from './http/http-port-error.ts';
 import type { HttpServer } from './http/http-server.ts';
 import { clusterModeAdvisor } from './log/cluster-mode-advisor.ts';
 import type { LogOutput } from './log/log-output.ts';
@@ -55,7 +54,6 @@ import { NodeStateLogger } from './log/node-state-logger.ts';
 import type { MetricsServer } from './metrics/metrics-server.ts';
 import type { MetricSources } from './metrics/metrics-snapshot.ts';
 import type { RingOptions } from './admin/server-ring-access.ts';
-import { SentinelPortError } from './resp/sentinel-port-error.ts';
 import { peerSettingsForOneMemberRing, applyServeOptionsToMembership, RingMemberServices } from './member-services.ts';
 import type { Certificates } from './tls/certificates.ts';
 import { clientTlsSettings } from './tls/node-tls.ts';
@@ -413,14 +411,14 @@ async function requireFreePorts(bind: readonly string[], port: number, options: 
   if (unixSocket !== undefined) await freeSocketPath(unixSocket);
   for (const one of [port, tlsPort]) await requireFreePort(bind, one);
   await requireFreePort(bind, httpPort).catch((error: unknown) => {
-    throw new HttpPortError(httpPort, error as Error);
+    throw new ServicePortError('HTTP', httpPort, error as Error);
   });
 }
 
 async function openSentinelPort(resp: RespServer, { sentinelPort }: ServeOptions): Promise<void> {
   if (sentinelPort === undefined) return;
   await resp.admission.listenAsSentinel(sentinelPort).catch((error: unknown) => {
-    throw new SentinelPortError(sentinelPort, error as Error);
+    throw new ServicePortError('Sentinel', sentinelPort, error as Error);
   });
 }
 

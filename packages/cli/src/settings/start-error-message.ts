@@ -6,28 +6,24 @@ import { LevelError } from '@torc/base/consistency-level';
 import { DISK_LIMITS, diskLimitOf } from '@torc/base/disk-limits';
 import { DamageError, DiskError, UnknownFormatError } from '@torc/base/errors';
 import { UsersError } from '@torc/server/acl/acl-file';
-import { SentinelPortError } from '@torc/server/resp/sentinel-port-error';
+import { ServicePortError } from '@torc/server/net/listen';
 import { errorCodeOf, fallbackOnSystemError } from '@torc/server/process/error-code';
 import { CredentialError } from '@torc/server/process/credential-files';
 import { FileLimitError } from '@torc/server/process/descriptor-budget';
 import { UnsafeBindError } from '@torc/server/secure-bind';
-import { HttpPortError } from '@torc/server/http/http-port-error';
 import { UnixSocketError } from '@torc/server/net/unix-socket';
 import { JoinRefusal } from '@torc/server/join/join-answer';
 import { SAVED_CHECKPOINT_NAME_PATTERN } from '@torc/server/directory/checkpoint-saver';
 import { SALVAGED_NAME } from '@torc/server/directory/data-directory-files';
 import { STATE_FILES } from '@torc/server/directory/state-files';
 import { PeerListError } from '@torc/server/settings/peer-list';
-import { MetricsPortError } from '@torc/server/metrics/metrics-port-error';
 import { MembershipError } from '@torc/server/join/peer-network';
 import { CHECKPOINTS_DIRECTORY } from '@torc/storage/maintenance/checkpoint';
 
 const SELF_EXPLANATORY_ERRORS = [
   UnsafeBindError,
   PeerListError,
-  MetricsPortError,
-  HttpPortError,
-  SentinelPortError,
+  ServicePortError,
   UnixSocketError,
   FileLimitError,
   CredentialError,

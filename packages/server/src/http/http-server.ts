@@ -10,6 +10,7 @@ import { LogThrottle } from '../log/log-throttle.ts';
 import type { NodeLog } from '../log/node-log.ts';
 import type { MetricSources } from '../metrics/metrics-snapshot.ts';
 import type { ClientSocket } from '../net/client-socket.ts';
+import { ServicePortError } from '../net/listen.ts';
 import { errorCodeOf } from '../process/error-code.ts';
 import type { ClientProtocol } from '../resp/client-admission.ts';
 import type { Connection } from '../resp/connection.ts';
@@ -19,7 +20,6 @@ import { createApp } from './app.ts';
 import { HttpExchange } from './http-exchange.ts';
 import { HttpConnection, type RequestListener } from './http-connection.ts';
 import { HttpError } from './http-error.ts';
-import { HttpPortError } from './http-port-error.ts';
 import { isFastPathGet, serveFastPathGet } from './keys/fast-path-get.ts';
 import { HEADERS_TIMEOUT_MS, IDLE_TIMEOUT_MS, MAX_HEADER_BYTES, REQUEST_TIMEOUT_MS } from './limits.ts';
 import { OriginGuard } from './origin-guard.ts';
@@ -84,7 +84,7 @@ export class HttpServer implements ClientProtocol {
     const server = new HttpServer(resp, observed, log, options.hosts);
     server.#port = await resp.admission.listenFor(server, options.port).catch((error: unknown) => {
       server.close();
-      throw new HttpPortError(options.port, error as Error);
+      throw new ServicePortError('HTTP', options.port, error as Error);
     });
     return server;
   }

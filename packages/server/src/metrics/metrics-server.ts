@@ -10,9 +10,8 @@ import { createServer, type IncomingMessage, type Server, type ServerResponse } 
 import type { AddressInfo } from 'node:net';
 import type { RingApi } from '@torc/control/ring-api';
 import type { RestartScope, RollingRestartStatus } from '@torc/control/status/rollout';
-import { listen } from '../net/listen.ts';
+import { listen, ServicePortError } from '../net/listen.ts';
 import { ConnectionLimit } from './connection-limit.ts';
-import { MetricsPortError } from './metrics-port-error.ts';
 import { isReady, type MetricSources } from './metrics-snapshot.ts';
 import { CONTENT_TYPE, renderMetricsPage } from './page.ts';
 
@@ -66,7 +65,7 @@ export class MetricsServer {
       socket.once('close', () => limit.remove(socket));
     });
     await listen(server, host, port).catch((error: unknown) => {
-      throw new MetricsPortError(port, error as Error);
+      throw new ServicePortError('metrics', port, error as Error);
     });
     // A failed accept must not end the node.
     server.on('error', () => {});

@@ -64,3 +64,13 @@ export async function requireFreePort(hosts: readonly string[], port: number): P
   await listeners.listen(hosts, port);
   await listeners.close();
 }
+
+/** The port of a service beside RESP is in use or not permitted. */
+export class ServicePortError extends Error {
+  override readonly name = 'ServicePortError';
+
+  constructor(service: 'HTTP' | 'metrics' | 'Sentinel', port: number, cause: Error) {
+    const flag = `--${service.toLowerCase()}-port${service === 'Sentinel' ? '' : ', or 0 for a free one'}`;
+    super(`cannot listen on ${service} port ${port} (${cause.message}); choose another with ${flag}`, { cause });
+  }
+}
