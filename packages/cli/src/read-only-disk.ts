@@ -7,7 +7,7 @@ import { join, resolve } from 'node:path';
 import { DiskError } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import { checkPath } from '@torc/base/ports/disk-path';
-import { systemErrorToDiskError, FsFile } from '@torc/server/ports/disk-fs-file';
+import { systemErrorToDiskError, FsFile, withDiskErrors } from '@torc/server/ports/disk-fs-file';
 import { ReadOnlyDiskError } from '@torc/server/directory/directory-check';
 
 export class ReadOnlyDisk implements Disk {
@@ -44,11 +44,7 @@ export class ReadOnlyDisk implements Disk {
   }
 
   list(directory: string): string[] {
-    try {
-      return readdirSync(join(this.#root, checkPath(directory))).sort();
-    } catch (error: unknown) {
-      throw systemErrorToDiskError(error, directory);
-    }
+    return withDiskErrors(directory, () => readdirSync(join(this.#root, checkPath(directory))).sort());
   }
 
   readonly create: typeof refuse = refuse;

@@ -14,7 +14,7 @@
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { DiskError } from '@torc/base/errors';
-import { systemErrorToDiskError } from '../ports/disk-fs-file.ts';
+import { withDiskErrors } from '../ports/disk-fs-file.ts';
 import { readTextIfExists } from './takeover-mutex.ts';
 import { LOCK_FILE_NAME, describeHolder, parseLockFile } from './lock-holder.ts';
 
@@ -90,7 +90,8 @@ export class DirectoryLockGuard {
   /** Reads the lock file, and throws a `DirectoryLockLostError` if it no longer names this process. */
   confirm(): void {
     if (this.#hasEnded) return;
-    const holder = parseLockFile(this.#text() ?? '');
+    const text = withDiskErrors(LOCK_FILE_NAME, () => readTextIfExists(join(this.#directory, LOCK_FILE_NAME)));
+    const holder = parseLockFile(text ?? '');
     if (holder?.nonce === this.nonce) return;
     const who =
       holder === undefined ? 'the lock file is missing' : `${describeHolder(holder)} has taken over the directory`;
@@ -101,14 +102,6 @@ export class DirectoryLockGuard {
     );
     this.#onLost(this.#lost);
     throw this.#lost;
-  }
-
-  #text(): string | undefined {
-    try {
-      return readTextIfExists(join(this.#directory, LOCK_FILE_NAME));
-    } catch (error: unknown) {
-      throw systemErrorToDiskError(error, LOCK_FILE_NAME);
-    }
   }
 
   /**

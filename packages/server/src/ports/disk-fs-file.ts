@@ -72,11 +72,7 @@ export class FsFile implements DiskFile {
 
   #stat(): Stats {
     this.#requireOpen();
-    try {
-      return fstatSync(this.#descriptor);
-    } catch (error: unknown) {
-      throw systemErrorToDiskError(error, this.path);
-    }
+    return withDiskErrors(this.path, () => fstatSync(this.#descriptor));
   }
 
   readNow(into: Uint8Array, start: number, length: number, position: number): number {
@@ -173,12 +169,8 @@ export class FsFile implements DiskFile {
     if (!Number.isSafeInteger(sizeBytes) || sizeBytes < 0)
       throw new InvariantError(`cannot truncate to ${sizeBytes} bytes`);
     this.#requireLock();
-    try {
-      this.#appender?.invalidate();
-      ftruncateSync(this.#descriptor, sizeBytes);
-    } catch (error: unknown) {
-      throw systemErrorToDiskError(error, this.path);
-    }
+    this.#appender?.invalidate();
+    withDiskErrors(this.path, () => ftruncateSync(this.#descriptor, sizeBytes));
   }
 
   close(): void {
@@ -279,6 +271,15 @@ export function systemErrorToDiskError(error: unknown, path: string): DiskError 
   return wrapped;
 }
 
+/** Makes system calls on the file at `path`, and converts their errors with `systemErrorToDiskError`. */
+export function withDiskErrors<T>(path: string, call: () => T): T {
+  try {
+    return call();
+  } catch (error: unknown) {
+    throw systemErrorToDiskError(error, path);
+  }
+}
+
 /** Explanations of the errors of `link`. */
 const LINK_REFUSALS: Readonly<Record<string, string>> = {
   EXDEV: 'the two names are on different file systems, and a hard link cannot cross from one to another',
@@ -289,7 +290,7 @@ const LINK_REFUSALS: Readonly<Record<string, string>> = {
 /** Like `systemErrorToDiskError`, with explanations for errors that are specific to hard links. */
 export function hardLinkErrorToDiskError(error: unknown, path: string): DiskError {
   const general = systemErrorToDiskError(error, path);
-  const code = isError(error) && 'code' in error ? String(error.code) : '';
+  const code = errorCodeOf(error);
   const reason = LINK_REFUSALS[code];
   return reason === undefined ? general : new DiskError('io', path, `${code} (link): ${reason}`);
 }

@@ -30,10 +30,10 @@ import {
   unlinkSync,
 } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { isError } from '@torc/base/errors';
-import { assert } from '@torc/base/assert';
 import type { CreateOptions, Disk, DiskFile } from '@torc/base/ports/disk';
+import { checkPath } from '@torc/base/ports/disk-path';
 import { TASK } from '@torc/base/ports/task-timer';
+import { errorCodeOf } from '../process/error-code.ts';
 import { copyOwnerAndMode, OWNER_ONLY_DIRECTORY_MODE, OWNER_ONLY_FILE_MODE } from '../process/file-access.ts';
 import {
   systemErrorToDiskError,
@@ -41,6 +41,7 @@ import {
   type DiskCallClock,
   FsFile,
   UNTIMED,
+  withDiskErrors,
 } from './disk-fs-file.ts';
 import { refillSpareDescriptors, retryOpenWithSpareDescriptors } from '../process/spare-descriptors.ts';
 import { syncDirectory, syncDirectoryAsync } from '../process/sync-directory.ts';
@@ -98,30 +99,18 @@ export class FsDisk implements Disk {
   }
 
   freeBytes(): number {
-    try {
-      return this.#freeSpace.bytes();
-    } catch (error: unknown) {
-      throw systemErrorToDiskError(error, '');
-    }
+    return withDiskErrors('', () => this.#freeSpace.bytes());
   }
 
   list(directory: string): string[] {
-    const absolute = this.#absolute(directory);
-    try {
-      return retryOpenWithSpareDescriptors(() => readdirSync(absolute)).sort();
-    } catch (error: unknown) {
-      throw systemErrorToDiskError(error, directory);
-    }
+    return withDiskErrors(directory, () =>
+      retryOpenWithSpareDescriptors(() => readdirSync(this.#absolute(directory))).sort(),
+    );
   }
 
   rename(from: string, to: string): void {
     this.#requireLock();
-    const [absoluteFrom, absoluteTo] = [this.#absolute(from), this.#absolute(to)];
-    try {
-      renameSync(absoluteFrom, absoluteTo);
-    } catch (error: unknown) {
-      throw systemErrorToDiskError(error, from);
-    }
+    withDiskErrors(from, () => renameSync(this.#absolute(from), this.#absolute(to)));
   }
 
   link(from: string, to: string): void {
@@ -140,22 +129,12 @@ export class FsDisk implements Disk {
 
   remove(path: string): void {
     this.#requireLock();
-    const absolute = this.#absolute(path);
-    try {
-      unlinkSync(absolute);
-    } catch (error: unknown) {
-      throw systemErrorToDiskError(error, path);
-    }
+    withDiskErrors(path, () => unlinkSync(this.#absolute(path)));
   }
 
   makeDirectory(path: string): void {
     this.#requireLock();
-    const absolute = this.#absolute(path);
-    try {
-      mkdirSync(absolute, { recursive: true, mode: OWNER_ONLY_DIRECTORY_MODE });
-    } catch (error: unknown) {
-      throw systemErrorToDiskError(error, path);
-    }
+    withDiskErrors(path, () => mkdirSync(this.#absolute(path), { recursive: true, mode: OWNER_ONLY_DIRECTORY_MODE }));
   }
 
   syncDirectory(path: string): void {
@@ -178,22 +157,14 @@ export class FsDisk implements Disk {
 
   #file(path: string, open: (absolute: string) => number): DiskFile {
     const absolute = this.#absolute(path);
-    try {
-      const descriptor = retryOpenWithSpareDescriptors(() => open(absolute));
-      const file = new FsFile(path, descriptor, () => this.#open.delete(file), this.#requireLock, this.#clock);
-      this.#open.add(file);
-      return file;
-    } catch (error: unknown) {
-      throw systemErrorToDiskError(error, path);
-    }
+    const descriptor = withDiskErrors(path, () => retryOpenWithSpareDescriptors(() => open(absolute)));
+    const file = new FsFile(path, descriptor, () => this.#open.delete(file), this.#requireLock, this.#clock);
+    this.#open.add(file);
+    return file;
   }
 
   #absolute(path: string): string {
-    if (path === '') return this.#root;
-    for (const name of path.split('/')) {
-      assert(name !== '' && name !== '.' && name !== '..' && !name.includes('\0'), `invalid disk path: ${path}`);
-    }
-    return join(this.#root, path);
+    return join(this.#root, checkPath(path));
   }
 }
 
@@ -247,7 +218,7 @@ function openWithoutAtime(absolute: string, flags: number, mode?: number): numbe
   try {
     return openSync(absolute, flags | O_NOATIME, mode);
   } catch (error: unknown) {
-    if (!(isError(error) && 'code' in error && error.code === 'EPERM')) throw error;
+    if (errorCodeOf(error) !== 'EPERM') throw error;
     return openSync(absolute, flags, mode);
   }
 }
