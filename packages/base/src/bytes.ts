@@ -133,6 +133,10 @@ function copyStep(from: DataView, start: number, into: DataView, at: number): vo
   into.setInt32((at + 12) | 0, d, true);
 }
 
+export function sameBytes(a: Uint8Array, b: Uint8Array): boolean {
+  return equalBytes(a, 0, a.length, b, 0, b.length);
+}
+
 export function equalBytes(
   a: Uint8Array,
   aStart: number,

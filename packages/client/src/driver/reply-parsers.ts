@@ -1,4 +1,5 @@
 /** Converts RESP replies into the library's results and errors. */
+import { latin1Text } from '@torc/base/bytes';
 import { CodecError, stripNothingWasWrittenClause } from '@torc/base/errors';
 import { ErrorReply, MapReply, type Reply } from '@torc/wire/resp/reply';
 import { bufferOf, isByteArray } from '../api/bytes.ts';
@@ -145,9 +146,7 @@ function isText(reply: Reply | undefined): boolean {
 function textOf(reply: Reply | undefined): string {
   if (typeof reply === 'string') return reply;
   if (!isByteArray(reply)) throw new CodecError('expected a string');
-  let text = '';
-  for (let at = 0; at < reply.length; at += 1) text += String.fromCharCode(reply[at] as number);
-  return text;
+  return latin1Text(reply);
 }
 
 function valueOf(reply: Reply): Buffer {

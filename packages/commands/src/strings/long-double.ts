@@ -3,6 +3,7 @@
  * trailing zeros. A double has too few bits to give the same results, so this uses integers: a value is `mantissa *
  * 2^exponent`, rounded to nearest, ties to even.
  */
+import { latin1Text } from '@torc/base/bytes';
 export interface LongDouble {
   readonly mantissa: bigint;
   readonly exponent: number;
@@ -25,8 +26,7 @@ const HEXADECIMAL = /^([+-]?)0x([0-9a-f]*)\.?([0-9a-f]*)(?:p([+-]?\d+))?$/i;
 /** Returns `undefined` for invalid or out-of-range input, and `'infinite'` for a literal infinity. */
 export function parseLongDouble(bytes: Uint8Array, start: number, end: number): LongDouble | 'infinite' | undefined {
   if (end - start > MAX_LONG_DOUBLE_CHARS || end === start) return undefined;
-  let text = '';
-  for (let at = start; at < end; at += 1) text += String.fromCharCode(bytes[at] as number);
+  const text = latin1Text(bytes, start, end);
   if (/^[+-]?inf(inity)?$/i.test(text)) return 'infinite';
   if (DECIMAL.test(text)) return parseDecimal(text);
   const hex = HEXADECIMAL.exec(text);

@@ -9,7 +9,7 @@
  * 3. A change by `commit` takes effect only when it is durable. Other changes and saves wait for it, so that they
  *    neither overwrite it nor are overwritten.
  */
-import { asciiBytes, equalBytes, latin1Text } from '@torc/base/bytes';
+import { asciiBytes, latin1Text, sameBytes } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { CodecError, DamageError, UnknownFormatError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
@@ -136,7 +136,7 @@ export class SharedDocument<T> {
 
   /** Whether this node should start no exchange, unless a caller asks for a majority. */
   get isSilent(): boolean {
-    return this.#definition.isSilentWhileEmpty === true && isSameEncoding(this.bytes, this.#emptyBytes);
+    return this.#definition.isSilentWhileEmpty === true && sameBytes(this.bytes, this.#emptyBytes);
   }
 
   /**
@@ -145,7 +145,7 @@ export class SharedDocument<T> {
    */
   hasChangedSince(older: Uint8Array | undefined, names?: readonly string[]): boolean {
     const { changedSettings, empty, wire } = this.#definition;
-    if (older === this.bytes || isSameEncoding(this.bytes, older ?? this.#emptyBytes)) return false;
+    if (older === this.bytes || sameBytes(this.bytes, older ?? this.#emptyBytes)) return false;
     const changed = changedSettings?.(this.value, older === undefined ? empty : wire.decode(older));
     return changed?.some((name) => names?.includes(name) ?? true) ?? true;
   }
@@ -219,7 +219,7 @@ export class SharedDocument<T> {
   #versionOf(value: T): Version<T> {
     if (value === this.value) return this.#current;
     const bytes = this.#definition.wire.encode(value);
-    return { value, bytes: isSameEncoding(bytes, this.bytes) ? this.bytes : bytes };
+    return { value, bytes: sameBytes(bytes, this.bytes) ? this.bytes : bytes };
   }
 
   #adopt(version: Version<T>, source: ChangeSource): void {
@@ -260,7 +260,7 @@ export function readDocumentFile<T>(definition: DocumentDefinition<T>, disk: Dis
 export function decodeDocumentFile<T>(definition: DocumentDefinition<T>, file: Uint8Array): T {
   const { name, wire, fileBody, damageDetail, formatVersion = 1 } = definition;
   const body = file.subarray(0, -CHECKSUM_LINE_BYTES);
-  if (!isSameEncoding(file, withChecksumLine(body))) throw new DamageError(name, 0, damageDetail);
+  if (!sameBytes(file, withChecksumLine(body))) throw new DamageError(name, 0, damageDetail);
   const version = Number(/^torc \w+ (\d{1,9})\n/.exec(latin1Text(body, 0, 64))?.[1] ?? 1);
   if (version < 1 || version > formatVersion) throw new UnknownFormatError(name, version);
   try {
@@ -277,10 +277,6 @@ export function damagePreventsLoad<T>(
 ): boolean {
   if (onDamage === 'refuse-unless-salvage') return !salvage || damage instanceof UnknownFormatError;
   return onDamage === 'refuse';
-}
-
-export function isSameEncoding(a: Uint8Array, b: Uint8Array): boolean {
-  return equalBytes(a, 0, a.length, b, 0, b.length);
 }
 
 function withChecksumLine(body: Uint8Array): Uint8Array {

@@ -1,5 +1,5 @@
 /** Encodes one node of a stream, in the layout that `read/stream-node.ts` describes. */
-import { equalBytes } from '@torc/base/bytes';
+import { sameBytes } from '@torc/base/bytes';
 import { ListpackWriter } from '../encodings/listpack.ts';
 import type { StreamEntry } from '../events.ts';
 import { STREAM_ENTRY_SAME_FIELDS } from '../format.ts';
@@ -19,7 +19,7 @@ export function writeStreamNode(out: RdbOutput, entries: readonly [StreamEntry, 
     const fieldCount = strings.length / 2;
     const hasNodeFields =
       fieldCount === nodeFields.length &&
-      nodeFields.every((field, index) => isEqual(field, strings[2 * index] as Uint8Array));
+      nodeFields.every((field, index) => sameBytes(field, strings[2 * index] as Uint8Array));
     listpack.integer(hasNodeFields ? STREAM_ENTRY_SAME_FIELDS : 0);
     listpack.integer(BigInt.asIntN(64, id.ms - nodeId.ms));
     listpack.integer(BigInt.asIntN(64, id.sequence - nodeId.sequence));
@@ -31,8 +31,4 @@ export function writeStreamNode(out: RdbOutput, entries: readonly [StreamEntry, 
   out.u64BigEndian(nodeId.ms);
   out.u64BigEndian(nodeId.sequence);
   out.string(listpack.finish());
-}
-
-function isEqual(a: Uint8Array, b: Uint8Array): boolean {
-  return equalBytes(a, 0, a.length, b, 0, b.length);
 }

@@ -13,6 +13,7 @@
  *    version that all members have confirmed. If it starts with another version, the whole document is pending on the
  *    members that it has not reached yet.
  */
+import { sameBytes } from '@torc/base/bytes';
 import { CodecError, DiskError, Refusal } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import { FEATURE_LUA_FUNCTIONS, FEATURE_ACL_USERS } from '@torc/base/ports/transport';
@@ -25,11 +26,7 @@ import {
   STATE_CONFIRMED_LEVELS,
   STATE_CONFIRMED_USERS,
 } from '@torc/storage/state-variable-ids';
-import {
-  isSameEncoding,
-  type SharedDocumentName,
-  type SharedDocumentReplica,
-} from '@torc/node/documents/shared-document';
+import type { SharedDocumentName, SharedDocumentReplica } from '@torc/node/documents/shared-document';
 import { sleep } from '@torc/node/time/sleep';
 import { refusalReply, type ReplyBody } from '../peers/peer-request.ts';
 import type { Peers } from '../peers/peers.ts';
@@ -233,8 +230,8 @@ export class SharedDocumentExchange {
   /** Whether a peer's valid document equals this node's. */
   #isSame(document: Uint8Array): boolean {
     const { replica, withoutObsoleteParts } = this.#deps;
-    if (isSameEncoding(replica.bytes, document)) return true;
-    return withoutObsoleteParts !== undefined && isSameEncoding(replica.bytes, withoutObsoleteParts(document));
+    if (sameBytes(replica.bytes, document)) return true;
+    return withoutObsoleteParts !== undefined && sameBytes(replica.bytes, withoutObsoleteParts(document));
   }
 
   /** Whether the peer is connected, and stores the document. */

@@ -9,7 +9,7 @@
  * An outdated copy looks the same if a member that it has never met is the first to object. It then gets a checkpoint
  * too.
  */
-import { equalBytes } from '@torc/base/bytes';
+import { sameBytes } from '@torc/base/bytes';
 import type { Disk } from '@torc/base/ports/disk';
 import { lastShardingLayoutSwitchOf } from '@torc/cluster/layout/change-state';
 import { decodeTopology } from '@torc/cluster/topology/codec';
@@ -131,7 +131,7 @@ export class FalseRingCheck {
 
   #isOwnTopology(bytes: Uint8Array): boolean {
     const own = this.#deps.ring.bytes;
-    return equalBytes(own, 0, own.length, bytes, 0, bytes.length);
+    return sameBytes(own, bytes);
   }
 
   /** Whether this disk has served, and no peer has objected to it yet. */

@@ -6,6 +6,7 @@
  * write would find the old value and be logged as an overwrite rather than an insert. The key counts derived from the
  * log and from the manifest would then disagree.
  */
+import { latin1Text } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
 import { isKeyInRanges } from '../version/version.ts';
 import { type EngineKey, KEY_PREFIX_BYTES, type KeyRange, writeKeyPrefix } from '../key.ts';
@@ -36,7 +37,7 @@ export class WriteBarrierDuringKeyRemoval {
    * because each lasts for one manifest edit, and those are serialized even while merges run concurrently.
    */
   begin(keys: readonly Uint8Array[], range?: KeyRange): void {
-    for (const key of keys) this.#keys.add(textOf(key));
+    for (const key of keys) this.#keys.add(latin1Text(key));
     this.#range = range;
     this.#ended = new Promise((resolve) => {
       this.#end = resolve;
@@ -63,7 +64,7 @@ export class WriteBarrierDuringKeyRemoval {
     writeKeyPrefix(bytes, 0, key.bucket, key.position);
     bytes.set(key.bytes.subarray(key.start, key.end), KEY_PREFIX_BYTES);
     if (this.#range !== undefined && isKeyInRanges([this.#range], bytes, 0, bytes.length)) return true;
-    return this.#keys.has(textOf(bytes));
+    return this.#keys.has(latin1Text(bytes));
   }
 
   hasAny(keys: readonly EngineKey[]): boolean {
@@ -77,10 +78,4 @@ export class WriteBarrierDuringKeyRemoval {
       await this.#ended;
     }
   }
-}
-
-function textOf(key: Uint8Array): string {
-  let text = '';
-  for (const byte of key) text += String.fromCharCode(byte);
-  return text;
 }

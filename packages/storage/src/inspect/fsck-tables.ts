@@ -1,5 +1,5 @@
 /** The table checks of fsck: each file on its own, and against its entry in the manifest. */
-import { equalBytes } from '@torc/base/bytes';
+import { sameBytes } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
@@ -97,9 +97,7 @@ export class TablesFsck {
     for (const [name, value] of Object.entries(meta) as [keyof TableMeta, number | Uint8Array][]) {
       const named: number | Uint8Array = placed.meta[name];
       const same =
-        value instanceof Uint8Array && named instanceof Uint8Array
-          ? equalBytes(value, 0, value.length, named, 0, named.length)
-          : value === named;
+        value instanceof Uint8Array && named instanceof Uint8Array ? sameBytes(value, named) : value === named;
       if (same) continue;
       this.#findings.add(
         'metaDiffers',

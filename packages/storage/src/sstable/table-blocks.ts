@@ -6,10 +6,10 @@
  * second-level index may be damaged, and its data blocks then cannot be listed. Only the index block itself is listed,
  * with the key range of all those data blocks.
  */
-import { compareBytes, equalBytes } from '@torc/base/bytes';
+import { sameBytes } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
-import type { KeyRange } from '../key.ts';
+import { type KeyRange, compareKeys } from '../key.ts';
 import { readBlockSync, type TypedBlockHandle } from './block-io.ts';
 import {
   readBlockHandleSize,
@@ -69,13 +69,13 @@ export function* dataBlocksOverlappingRange(
   { from, to }: KeyRange,
   compressor: Compressor,
 ): Generator<TableBlock> {
-  const isBeyond = ({ range }: Partition | TableBlock): boolean => to !== undefined && compare(range.from, to) >= 0;
+  const isBeyond = ({ range }: Partition | TableBlock): boolean => to !== undefined && compareKeys(range.from, to) >= 0;
   for (let i = table.partitionOf(from, 0, from.length); i < table.partitions; i += 1) {
     const partition = partitionAt(table, i);
     if (isBeyond(partition)) return;
     for (const block of listedBlocks(partition, table, compressor)) {
       if (isBeyond(block)) return;
-      if (compare(block.range.to as Uint8Array, from) > 0) yield block;
+      if (compareKeys(block.range.to as Uint8Array, from) > 0) yield block;
     }
   }
 }
@@ -177,7 +177,8 @@ function* listedBlocks(partition: Partition, table: Table, compressor: Compresso
     const to = successorKey(indexSeparatorKeyAt(bytes, count, i, INDEX_ENTRY_BYTES));
     const handle = handleAt(bytes, indexEntryAt(bytes, count, i), BLOCK_TYPE_DATA);
     requireListed(table, index, handle);
-    if (compare(from, to) >= 0) throw damaged(table, index, 'an index block has keys below the start of its key range');
+    if (compareKeys(from, to) >= 0)
+      throw damaged(table, index, 'an index block has keys below the start of its key range');
     const { offset, storedBytes } = handle;
     yield { offset, storedBytes, type: BLOCK_TYPE_DATA, partition: number, range: { from, to } };
     from = to;
@@ -191,7 +192,7 @@ function readIndex({ index, separator }: Partition, table: Table, compressor: Co
   if (!isValidIndex(bytes, INDEX_ENTRY_BYTES)) throw damaged(table, index, 'malformed index block');
   const count = indexEntryCount(bytes);
   const last = indexSeparatorKeyAt(bytes, count, count - 1, INDEX_ENTRY_BYTES);
-  if (!equalBytes(last, 0, last.length, separator, 0, separator.length)) {
+  if (!sameBytes(last, separator)) {
     throw damaged(table, index, 'an index block does not match the top-level index of the table');
   }
   return bytes;
@@ -210,8 +211,4 @@ function damaged(table: Table, { offset }: TypedBlockHandle, detail: string): Da
 
 function handleAt(block: Uint8Array, at: number, type: number): TypedBlockHandle {
   return { offset: readBlockHandleOffset(block, at), storedBytes: readBlockHandleSize(block, at), type };
-}
-
-function compare(a: Uint8Array, b: Uint8Array): number {
-  return compareBytes(a, 0, a.length, b, 0, b.length);
 }

@@ -13,7 +13,7 @@
  *    copied once complete.
  * 3. Invalid RESP or an exceeded limit throws a `CodecError`, and so does every later call.
  */
-import { copyBytes } from '@torc/base/bytes';
+import { copyBytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { ErrorReply, MapReply, PushReply, type Reply } from './reply.ts';
 
@@ -181,7 +181,7 @@ export class ReplyDecoder {
     const start = this.#at + 1;
     if ('$=!'.includes(kind)) return this.#bulk(kind, start, end);
     if ('*~>%|'.includes(kind)) return this.#begin(kind, start, end);
-    const value = lineValue(kind, textOf(this.#bytes, start, end));
+    const value = lineValue(kind, latin1Text(this.#bytes, start, end));
     this.#at = end + 2;
     return value;
   }
@@ -231,7 +231,7 @@ export class ReplyDecoder {
     if (this.#bytes[to] !== CR || this.#bytes[to + 1] !== LF)
       throw new CodecError('not RESP: a bulk string does not end with CRLF');
     this.#at = to + 2;
-    if (kind === '!') return new ErrorReply(textOf(this.#bytes, from, to));
+    if (kind === '!') return new ErrorReply(latin1Text(this.#bytes, from, to));
     if (kind === '$') return this.#copy?.(this.#bytes, from, to) ?? this.#bytes.slice(from, to);
     // A verbatim string starts with a three-letter format and a colon.
     if (length < 4 || this.#bytes[from + 3] !== 0x3a)
@@ -265,7 +265,7 @@ export class ReplyDecoder {
 
   /** Parses a length, which is a non-negative decimal or -1. */
   #count(start: number, end: number): number {
-    const text = end - start > LONGEST_NUMBER ? '' : textOf(this.#bytes, start, end);
+    const text = end - start > LONGEST_NUMBER ? '' : latin1Text(this.#bytes, start, end);
     if (!/^(-1|0|[1-9]\d{0,9})$/.test(text)) throw new CodecError('not RESP: invalid length');
     return Number(text);
   }
@@ -328,11 +328,4 @@ function pairsOf(items: readonly Reply[]): readonly (readonly [Reply, Reply])[] 
   const pairs: [Reply, Reply][] = [];
   for (let at = 0; at < items.length; at += 2) pairs.push([items[at] as Reply, items[at + 1] as Reply]);
   return pairs;
-}
-
-/** Decodes as Latin-1. Lines should be ASCII, but any other byte is preserved as its character code. */
-function textOf(bytes: Uint8Array, start: number, end: number): string {
-  let text = '';
-  for (let at = start; at < end; at += 1) text += String.fromCharCode(bytes[at] as number);
-  return text;
 }
