@@ -1,12 +1,11 @@
-/** Compares hexadecimal encoding and decoding with the runtime's implementation. */
+/** Compares hexadecimal decoding with that of `Buffer`. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { decodeHex, encodeHex } from '../src/hex.ts';
+import { decodeHex } from '../src/hex.ts';
 
-test('every byte value round-trips through hex, in upper and lower case', () => {
+test('every byte value is decoded from hex, in upper and lower case', () => {
   const bytes = Uint8Array.from({ length: 256 }, (_, byte) => byte);
   const text = Buffer.from(bytes).toString('hex');
-  assert.equal(encodeHex(bytes), text);
   assert.deepEqual([decodeHex(text), decodeHex(text.toUpperCase())], [bytes, bytes]);
 });
 

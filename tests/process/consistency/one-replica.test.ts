@@ -4,7 +4,6 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
-import { encodeHex } from '@torc/base/hex';
 import { stampFromWallMs, wallMsFromStamp } from '@torc/base/record/dot';
 import { encodeVector } from '@torc/base/record/vector-codec';
 import { TorcServer } from '@torc/server/server';
@@ -52,7 +51,7 @@ for (const isStandalone of [true, false]) {
     test('TORC.PUT rejects a version vector that is further in the future than the allowed clock skew', async () => {
       const putAhead = (aheadMs: number): string => {
         const stamp = stampFromWallMs(Date.now() + aheadMs);
-        return `TORC.PUT ahead v CONTEXT ${encodeHex(encodeVector([{ actor: 1, since: stamp, upto: stamp }]))}`;
+        return `TORC.PUT ahead v CONTEXT ${encodeVector([{ actor: 1, since: stamp, upto: stamp }]).toHex()}`;
       };
       for (const aheadMs of [9 * 365 * 86_400_000, 3_600_000, 90_000])
         assert.match((await ask(putAhead(aheadMs))).join(), /^-"ERR the context is ahead of/);

@@ -2,7 +2,7 @@
 import { CodecError } from '@torc/base/errors';
 import { vectorCoversDot, unionVectors, type VersionVector } from '@torc/base/record/version-vector';
 import { decodeVector, encodeVector } from '@torc/base/record/vector-codec';
-import { decodeHex, encodeHex } from '@torc/base/hex';
+import { decodeHex } from '@torc/base/hex';
 import { TorcError } from './errors.ts';
 
 /**
@@ -52,7 +52,7 @@ export class Context {
 
   /** Serializes the context as a hexadecimal string. */
   toString(): string {
-    return typeof this.#seen === 'string' ? this.#seen : encodeHex(encodeVector(this.#seen));
+    return typeof this.#seen === 'string' ? this.#seen : encodeVector(this.#seen).toHex();
   }
 }
 

@@ -3,7 +3,7 @@ import { asciiBytes, equalBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import type { Reply } from '@torc/wire/resp/reply';
 import type { Level } from '@torc/base/consistency-level';
-import { encodeHex, operationIdText } from '@torc/base/hex';
+import { operationIdText } from '@torc/base/hex';
 import type { PendingCall } from '../api/call.ts';
 import type {
   Applied,
@@ -69,7 +69,7 @@ export class RedisCommandStoreDriver implements StoreDriver {
   write(key: Uint8Array, value: Uint8Array, how: WriteParameters, call: PendingCall): Applied | Promise<Applied> {
     const { freshId, retryBlindWrites = false, writeLevel } = this.#options;
     const { context, expiresInMs, expiresAtMs } = how;
-    const id = how.id ?? (freshId && asciiBytes(encodeHex(freshId())));
+    const id = how.id ?? (freshId && asciiBytes(freshId().toHex()));
     const words: Argument[] = [key, value];
     if (expiresInMs !== undefined) words.push('PX', String(expiresInMs));
     if (expiresAtMs !== undefined) words.push('PXAT', String(expiresAtMs));

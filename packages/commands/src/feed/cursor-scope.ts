@@ -2,7 +2,6 @@
  * Ties a feed's cursor to what its reader has seen. A cursor passes over the changes that a prefix or the user's
  * permissions hide, so a reader that continued with others would never get those keys.
  */
-import { encodeBase64Url } from '@torc/base/base64url';
 import { latin1Bytes } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
 import { encodeFeedCursor, type FeedCursor, type FeedScope, withScope } from '@torc/node/feed/feed-page';
@@ -10,6 +9,8 @@ import type { Call } from '../call.ts';
 import { aclReadableKeyFilter } from '../keys/whole-database.ts';
 
 const PROTOCOL_OF_SCOPES = 7;
+
+const URL_SAFE = { alphabet: 'base64url', omitPadding: true } as const;
 
 export interface FeedSelection {
   readonly prefix: Uint8Array;
@@ -37,7 +38,7 @@ export function scopeMismatchOf(cursor: FeedCursor, db: number, { selection, rig
 /** The next read may go to any member, so a cursor keeps version 1 until all of them can read version 2. */
 export function cursorText({ ringHost }: Call, cursor: FeedCursor, scope: FeedScope): string {
   const keepsVersion = cursor.scope === undefined && ringHost?.ring.hasMemberBelow(PROTOCOL_OF_SCOPES) === true;
-  return encodeBase64Url(encodeFeedCursor(keepsVersion ? cursor : withScope(cursor, scope)));
+  return encodeFeedCursor(keepsVersion ? cursor : withScope(cursor, scope)).toBase64(URL_SAFE);
 }
 
 /** Never returns 0. Each length enters the hash, so that no bytes can move from one part to the next. */

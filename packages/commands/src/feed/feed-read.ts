@@ -1,5 +1,4 @@
 /** The arguments, reads and replies of TORC.FEED CURSOR and READ. */
-import { decodeBase64Url } from '@torc/base/base64url';
 import {
   decodeFeedCursor,
   type FeedCursor,
@@ -51,8 +50,9 @@ export async function readOnce(call: Call): Promise<ReplyRenderer> {
 }
 
 export function positionArgOf(call: Call): FeedPosition {
-  const bytes = decodeBase64Url(call.text(2, MAX_CURSOR_CHARS));
-  const cursor = bytes && decodeFeedCursor(bytes);
+  const text = call.text(2, MAX_CURSOR_CHARS);
+  const isBase64Url = text.length % 4 !== 1 && !/[^\w-]/.test(text);
+  const cursor = isBase64Url ? decodeFeedCursor(Uint8Array.fromBase64(text, { alphabet: 'base64url' })) : undefined;
   return positionOf(cursor ?? abortCommand('ERR invalid cursor: pass one from TORC.FEED CURSOR or READ unchanged'));
 }
 

@@ -3,7 +3,7 @@
  * write IDs. A version is identified by a dot: the node that wrote it, and a timestamp.
  */
 import { equalBytes, latin1Text } from '@torc/base/bytes';
-import { decodeHex, encodeHex, operationIdText } from '@torc/base/hex';
+import { decodeHex, operationIdText } from '@torc/base/hex';
 import { encodeVector } from '@torc/base/record/vector-codec';
 import { parseConsistencyOption, achievedConsistency } from '../routing/levels.ts';
 import { requireStringType } from '../key-access.ts';
@@ -30,7 +30,7 @@ const torcGet: CommandTableRow = {
     const live = node.live(db, record);
     reply.array((met === undefined ? 1 : 2) + live.length);
     if (met !== undefined) reply.text(met);
-    reply.text(encodeHex(encodeVector(record?.vector ?? [])));
+    reply.text(encodeVector(record?.vector ?? []).toHex());
     for (const { value } of live) reply.bulk(value, 0, value.length);
   },
 };

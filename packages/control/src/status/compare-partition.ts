@@ -1,5 +1,4 @@
 /** Compares the replicas of one partition, and returns plain data for `torc verify` and `torc repair` to print. */
-import { encodeHex } from '@torc/base/hex';
 import type { KeyDifference } from '@torc/cluster/merkle/key-differences';
 import {
   readBucketFromKeyPrefix,
@@ -70,7 +69,7 @@ export async function comparePartition(
 }
 
 function differingKeyOf({ key, lacking }: KeyDifference): DifferingKey {
-  return { db: readBucketFromKeyPrefix(key, 0), key: encodeHex(key.subarray(KEY_PREFIX_BYTES)), lacking };
+  return { db: readBucketFromKeyPrefix(key, 0), key: key.subarray(KEY_PREFIX_BYTES).toHex(), lacking };
 }
 
 /** A differing intent or commit record is counted as a differing leaf, but is not listed as a key. */

@@ -5,7 +5,7 @@
  * `docs/reference/errors.md` promises: `UNKNOWN` may have been applied, and every other error wrote nothing.
  */
 import { assert } from '@torc/base/assert';
-import { decodeHex, encodeHex } from '@torc/base/hex';
+import { decodeHex } from '@torc/base/hex';
 import { levelText, type Level } from '@torc/base/consistency-level';
 import { decodeVector, encodeVector } from '@torc/base/record/vector-codec';
 import type { VersionVector } from '@torc/base/record/version-vector';
@@ -159,7 +159,7 @@ function stepOf({ context, db, expiresAtMs, form, kind, value }: SimRequest, key
   if (value === undefined) return { args: ['DEL', key], parse: parseCount };
   const expiry = expiresAtMs === undefined ? [] : ['PXAT', String(expiresAtMs)];
   if (!isTorc) return { args: ['SET', key, value, ...expiry], parse: parseOk };
-  const seen = context === undefined ? [] : ['CONTEXT', encodeHex(encodeVector(context))];
+  const seen = context === undefined ? [] : ['CONTEXT', encodeVector(context).toHex()];
   return { args: ['TORC.PUT', key, value, ...seen, ...expiry, 'MET'], parse: parseTorcPut };
 }
 

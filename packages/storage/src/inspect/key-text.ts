@@ -3,7 +3,6 @@
  * is omitted.
  */
 import { printableText, readU32BigEndian } from '@torc/base/bytes';
-import { encodeHex } from '@torc/base/hex';
 import { ringPositionOf, SLOT_COUNT, SLOT_GROUP_COUNT, slotOf } from '@torc/base/position';
 import {
   databaseOfBucket,
@@ -33,11 +32,11 @@ export function keyText(key: Uint8Array): string {
   if (isCollectionPageBucket(bucket)) return `${databaseOfBucket(bucket)}:${pageText(key)}`;
   if (isTransactionBucket(bucket)) return `${databaseOfBucket(bucket)}:${transactionRecordText(key)}`;
   if (isFlushMarkBucket(bucket)) return `${databaseOfBucket(bucket)}:${flushMarkText(key)}`;
-  if (isFeedBucket(bucket)) return `${databaseOfBucket(bucket)}:change feed@${encodeHex(key.subarray(2))}`;
+  if (isFeedBucket(bucket)) return `${databaseOfBucket(bucket)}:change feed@${key.subarray(2).toHex()}`;
   // A key this short is an index separator with no user key, only a full or partial ring position. Show that position
   // in hex.
-  if (key.length <= KEY_PREFIX_BYTES && !isEmptyKey(key)) return `${bucket}:@${encodeHex(key.subarray(2))}`;
-  if (hasStub(key)) return `${bucket}:@${encodeHex(key.subarray(2, KEY_PREFIX_BYTES))}`;
+  if (key.length <= KEY_PREFIX_BYTES && !isEmptyKey(key)) return `${bucket}:@${key.subarray(2).toHex()}`;
+  if (hasStub(key)) return `${bucket}:@${key.subarray(2, KEY_PREFIX_BYTES).toHex()}`;
   const end = Math.min(key.length, KEY_PREFIX_BYTES + SHOWN_BYTES);
   return `${bucket}:"${printableText(key, KEY_PREFIX_BYTES, end)}"${end < key.length ? '…' : ''}`;
 }
@@ -52,13 +51,13 @@ function isEmptyKey(key: Uint8Array): boolean {
 
 /** A separator with a stub (`../sstable/block-stub.ts`) has a run of zeros, and a position that is not its hash. */
 function hasStub(key: Uint8Array): boolean {
-  const hasZeros = encodeHex(key.subarray(KEY_PREFIX_BYTES)).includes('00'.repeat(KEY_PREFIX_BYTES));
+  const hasZeros = key.subarray(KEY_PREFIX_BYTES).toHex().includes('00'.repeat(KEY_PREFIX_BYTES));
   return hasZeros && readU32BigEndian(key, 2) !== ringPositionOf(key, KEY_PREFIX_BYTES, key.length);
 }
 
 /** Shows a range bound in hex. It is truncated one byte after the key, which omits any appended stub. */
 function boundText(bound: Uint8Array, keyBytes: number): string {
-  return encodeHex(bound.subarray(2, KEY_PREFIX_BYTES + keyBytes + 1));
+  return bound.subarray(2, KEY_PREFIX_BYTES + keyBytes + 1).toHex();
 }
 
 function pageText(key: Uint8Array): string {
@@ -75,7 +74,7 @@ function transactionRecordText(key: Uint8Array): string {
 }
 
 function flushMarkText(key: Uint8Array): string {
-  if (key.length !== KEY_PREFIX_BYTES + FLUSH_MARK_KEY_BYTES) return `flush marks@${encodeHex(key.subarray(2))}`;
+  if (key.length !== KEY_PREFIX_BYTES + FLUSH_MARK_KEY_BYTES) return `flush marks@${key.subarray(2).toHex()}`;
   const first = slotOf(readU32BigEndian(key, 2));
   return `flush mark of slots ${first} to ${first + SLOT_COUNT / SLOT_GROUP_COUNT - 1}`;
 }

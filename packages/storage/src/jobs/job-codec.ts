@@ -3,7 +3,7 @@
  * traces and fast enough for a few jobs a minute.
  */
 import { asciiBytes, latin1Text } from '@torc/base/bytes';
-import { decodeHex, encodeHex } from '@torc/base/hex';
+import { decodeHex } from '@torc/base/hex';
 import type { DamagedBlock } from '../inspect/table-check.ts';
 import type { KeyHashSeed } from '../key-hash.ts';
 import type { KeyRange } from '../key.ts';
@@ -175,7 +175,7 @@ export interface ScrubResult {
 
 export function encodeJob(job: unknown): Uint8Array {
   return asciiBytes(
-    JSON.stringify(job, (_, value: unknown) => (value instanceof Uint8Array ? { hex: encodeHex(value) } : value)),
+    JSON.stringify(job, (_, value: unknown) => (value instanceof Uint8Array ? { hex: value.toHex() } : value)),
   );
 }
 

@@ -2,6 +2,7 @@
  * Parses inline commands, which are lines of words typed by a person on a raw connection. Words are split at spaces and
  * tabs. As in Redis, double quotes allow \n \r \t \a \b \\ \" and \xNN, and single quotes allow only \'.
  */
+import { hexDigit } from '@torc/base/hex';
 const SPACE = 0x20;
 const TAB = 0x09;
 const CR = 0x0d;
@@ -94,10 +95,4 @@ class InlineLine {
 
 function isSpace(byte: number): boolean {
   return byte === SPACE || byte === TAB || byte === CR;
-}
-
-function hexDigit(byte: number): number {
-  if (byte >= 0x30 && byte <= 0x39) return byte - 0x30;
-  const letter = byte | 0x20;
-  return letter >= 0x61 && letter <= 0x66 ? letter - 0x57 : -1;
 }

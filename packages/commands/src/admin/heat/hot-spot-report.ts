@@ -1,5 +1,4 @@
 /** The reply of TORC.HOT. Field names are public API. */
-import { encodeHex } from '@torc/base/hex';
 import { ringPositionOf } from '@torc/base/position';
 import { partitionHeat } from '@torc/control/balancing/heat-meter';
 import type { AdminCall } from '../admin-server.ts';
@@ -49,7 +48,7 @@ export function hotSpotReport(call: AdminCall): HotSpotReport {
       if (shown === undefined) return [];
       const { db, key } = shown;
       const partition = host?.leaders.partitionAt(db, ringPositionOf(key, 0, key.length));
-      return [{ db, hex: encodeHex(key), partition, accesses: tenths(perSecond) }];
+      return [{ db, hex: key.toHex(), partition, accesses: tenths(perSecond) }];
     }),
   };
 }

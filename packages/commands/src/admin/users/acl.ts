@@ -1,6 +1,5 @@
 /** ACL: users and permissions. The reply to a change is sent once it is durable and the reachable peers have it. */
 import { asciiBytes, latin1Bytes } from '@torc/base/bytes';
-import { encodeHex } from '@torc/base/hex';
 import { isKeyspaceEventChannel } from '@torc/node/pubsub/keyspace-events';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { describeDenial } from '../../acl/access-check.ts';
@@ -81,7 +80,7 @@ export const acl: AdminContainerCommand = {
           );
         }
         const digits = Math.ceil(Number(bits) / 4);
-        reply.text(encodeHex(call.server.secureRandomBytes(digits)).slice(0, digits));
+        reply.text(call.server.secureRandomBytes(digits).toHex().slice(0, digits));
       },
     },
     getuser: {
