@@ -88,9 +88,7 @@ function shared(
     const row = replicas.subarray(partition * width, (partition + 1) * width);
     const distinct = new Set(Array.from(row, (node) => domainOf[node])).size;
     if (distinct === width) continue;
-    const list = by.get(distinct) ?? [];
-    list.push(partition);
-    by.set(distinct, list);
+    by.getOrInsert(distinct, []).push(partition);
   }
   const names = kind === 'rack' ? 'racks' : 'data centres';
   return [...by]

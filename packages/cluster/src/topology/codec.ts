@@ -68,8 +68,7 @@ const KEPT_DECODED = 2;
 
 /** `topology` must be valid. */
 export function encodeTopology(topology: Topology): Uint8Array {
-  const bytes = encodings.get(topology) ?? encode(topology);
-  encodings.set(topology, bytes);
+  const bytes = encodings.getOrInsertComputed(topology, () => encode(topology));
   return bytes.slice();
 }
 

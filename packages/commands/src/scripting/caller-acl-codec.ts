@@ -20,9 +20,7 @@ export class CallerAclCodec {
   }
 
   encode({ name, rights, user }: AclUserWithRights): string {
-    let text = this.#texts.get(rights);
-    if (text === undefined) this.#texts.set(rights, (text = JSON.stringify([name, user.root, ...user.selectors])));
-    return text;
+    return this.#texts.getOrInsertComputed(rights, () => JSON.stringify([name, user.root, ...user.selectors]));
   }
 
   /** Returns an account without any permissions if the text is malformed. */

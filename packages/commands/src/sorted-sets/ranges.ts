@@ -105,8 +105,7 @@ function bisect(set: SortedSet, name: ByteSpan, includesEqual: boolean, visited:
   let low = 0;
   for (let high = set.count; low < high;) {
     const middle = (low + high) >>> 1;
-    const member = visited.get(middle) ?? set.moveTo(middle).member;
-    visited.set(middle, member);
+    const member = visited.getOrInsertComputed(middle, () => set.moveTo(middle).member);
     const order = member.compare(name);
     if (order < 0 || (order === 0 && includesEqual)) low = middle + 1;
     else high = middle;

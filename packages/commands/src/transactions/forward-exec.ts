@@ -208,8 +208,7 @@ function groupsOf(steps: readonly Step[]): Map<number, TransactionCommand[]> {
   const groups = new Map<number, TransactionCommand[]>();
   for (const { call, parts, indexes } of steps) {
     for (const { rangeId, picks } of parts) {
-      const group = groups.get(rangeId) ?? [];
-      groups.set(rangeId, group);
+      const group = groups.getOrInsert(rangeId, []);
       indexes.push(group.length);
       group.push({ args: call.args, db: call.db, picks });
     }

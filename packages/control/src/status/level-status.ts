@@ -74,11 +74,9 @@ function replicaSetsOf({ classes }: Topology, name: string, partition: number | 
   const votersOf = ({ replicas }: { replicas: ReplicaSet }): ReplicaSet => replicas.filter(({ counted }) => counted);
   if (partition !== undefined) return placed.placements.slice(partition, partition + 1).map(votersOf);
   const keyOf = (set: ReplicaSet): string => set.map(({ actor, rebuilding }) => (rebuilding ? -actor : actor)).join();
-  const sets = distinctSets.get(placed) ?? [
+  return distinctSets.getOrInsertComputed(placed, () => [
     ...new Map(placed.placements.map(votersOf).map((set) => [keyOf(set), set])).values(),
-  ];
-  distinctSets.set(placed, sets);
-  return sets;
+  ]);
 }
 
 function shortfallOf(

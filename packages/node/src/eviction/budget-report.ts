@@ -56,8 +56,7 @@ export class EvictionTotals {
   }
 
   add({ shard, stamp }: Victim, sizeBytes: number): void {
-    const total = this.#byDatabase.get(shard.db) ?? { db: shard.db, keys: 0, newestWriteMs: 0, bytes: {} };
-    this.#byDatabase.set(shard.db, total);
+    const total = this.#byDatabase.getOrInsert(shard.db, { db: shard.db, keys: 0, newestWriteMs: 0, bytes: {} });
     total.keys += 1;
     total.newestWriteMs = Math.max(total.newestWriteMs, wallMsFromStamp(stamp));
     addToReplicas(total.bytes, shard, sizeBytes);

@@ -98,8 +98,7 @@ export class SizeCensus {
 
   async #step({ db }: MeteredDatabase, shards: readonly Shard[], kind: 'expiry' | 'daily-repair'): Promise<void> {
     const { engine } = this.#deps;
-    const sample = this.#samples.get(db) ?? { liveBytes: 0, tableBytes: 0, positions: 0 };
-    this.#samples.set(db, sample);
+    const sample = this.#samples.getOrInsert(db, { liveBytes: 0, tableBytes: 0, positions: 0 });
     const isEmpty = (): boolean => engine.valueCount(db) + engine.valueCount(collectionPageBucketOf(db)) === 0;
     // Taking the snapshot can roll back a log batch, which restarts all counts, so claim the pieces afterwards.
     const snapshot = isEmpty() ? undefined : engine.snapshots.take();

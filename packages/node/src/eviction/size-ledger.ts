@@ -48,9 +48,7 @@ export class Pool {
   }
 
   usageOf(actor: number): Usage {
-    const usage = this.usages.get(actor) ?? { actor, bytes: 0, limitBytes: this.budget.maxBytes || Infinity };
-    this.usages.set(actor, usage);
-    return usage;
+    return this.usages.getOrInsert(actor, { actor, bytes: 0, limitBytes: this.budget.maxBytes || Infinity });
   }
 
   /** Returns the usages whose limits this node enforces: `ledUsages`, and the usage of this node (`actor`) itself. */

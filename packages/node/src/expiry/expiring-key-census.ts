@@ -100,9 +100,9 @@ export class ExpiringKeyCensus {
 
   /** Concurrent callers share one walk. */
   #renew(db: number): Promise<void> {
-    const running = this.#running.get(db) ?? this.#whileOpen(this.#sample(db).finally(() => this.#running.delete(db)));
-    this.#running.set(db, running);
-    return running;
+    return this.#running.getOrInsertComputed(db, () =>
+      this.#whileOpen(this.#sample(db).finally(() => this.#running.delete(db))),
+    );
   }
 
   async #sample(db: number): Promise<void> {

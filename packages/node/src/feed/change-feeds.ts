@@ -88,9 +88,7 @@ export class ChangeFeeds {
 
   /** The caller must add a reader at once. */
   openTail(db: number, read: ReadTail): FeedTail {
-    const tail = this.#tails.get(db) ?? new FeedTail(this.#deps, db, read, () => this.#tails.delete(db));
-    this.#tails.set(db, tail);
-    return tail;
+    return this.#tails.getOrInsertComputed(db, () => new FeedTail(this.#deps, db, read, () => this.#tails.delete(db)));
   }
 
   /** See `FeedReader`. */
@@ -108,8 +106,7 @@ export class ChangeFeeds {
     const reader = new FeedReader(this.#deps, logs, query);
     const share = await reader.read(db, positions);
     if (reader.oldestMs === Infinity) return share;
-    const lag = this.#lags.get(db) ?? new ReaderLag();
-    this.#lags.set(db, lag);
+    const lag = this.#lags.getOrInsertComputed(db, () => new ReaderLag());
     lag.note(ports.clock.monotonicMs(), clock.wallMs() - reader.oldestMs, share.isCurrent);
     return share;
   }

@@ -32,9 +32,9 @@ export class SlotCensus {
 
   /** Reads the slots that are unknown. If a census of the database is running, it only waits for that one. */
   take(scope: NameScope): Promise<void> {
-    const running = this.#running.get(scope.db) ?? this.#read(scope).finally(() => this.#running.delete(scope.db));
-    this.#running.set(scope.db, running);
-    return running;
+    return this.#running.getOrInsertComputed(scope.db, () =>
+      this.#read(scope).finally(() => this.#running.delete(scope.db)),
+    );
   }
 
   async #read({ db, positions }: NameScope): Promise<void> {

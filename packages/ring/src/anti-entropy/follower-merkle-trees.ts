@@ -68,8 +68,8 @@ export class FollowerMerkleTrees {
     // batch, and that batch may have been rolled back because the disk was full.
     if (!this.#follows(request)) return NOT_FOLLOWING;
     if (request.isCaughtUp) this.#onCompared(partition);
-    const kept = this.#recentTrees.get(from) ?? new Map<number, MerkleTree>();
-    this.#recentTrees.set(from, kept.set(key0, tree));
+    const kept = this.#recentTrees.getOrInsert(from, new Map());
+    kept.set(key0, tree);
     for (const oldest of kept.keys()) if (kept.size > MAX_KEPT) kept.delete(oldest);
     return { kind: 'tree-nodes', nodes: tree.childrenOf([ROOT]) };
   }

@@ -23,8 +23,7 @@ export class PerFollowerJobQueues {
    * because that job belongs to an abandoned catch-up.
    */
   add(follower: number, partition: number, job: () => Promise<void>): void {
-    const queue: Queue = this.#queues.get(follower) ?? { waiting: new Map(), running: 0 };
-    this.#queues.set(follower, queue);
+    const queue = this.#queues.getOrInsertComputed(follower, () => ({ waiting: new Map(), running: 0 }));
     queue.waiting.set(partition, job);
     if (queue.running < this.#maxRunning) void runInBackground(this.#clock, drain(queue));
   }

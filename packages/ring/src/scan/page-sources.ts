@@ -103,8 +103,7 @@ export class PageSources {
       if (isWanted?.(from) !== false) {
         const source = this.#sourceOf(read, from, attempt);
         const name = `${source.actor} ${source.fromAnyReplica}`;
-        const share = shares.get(name) ?? { ...source, bucket, ranges: [] };
-        shares.set(name, share);
+        const share = shares.getOrInsert(name, { ...source, bucket, ranges: [] });
         const adjoining = share.ranges.at(-1)?.to === from - 1 ? share.ranges.pop() : undefined;
         share.ranges.push({ from: adjoining?.from ?? from, to });
       }

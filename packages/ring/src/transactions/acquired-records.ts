@@ -432,9 +432,7 @@ export class AcquiredRecords implements WriteSetSource {
   }
 
   #missingIn(slot: SlotId): Missing {
-    const missing = this.#missing.get(slot) ?? { keys: new Set() };
-    this.#missing.set(slot, missing);
-    return missing;
+    return this.#missing.getOrInsertComputed(slot, () => ({ keys: new Set() }));
   }
 }
 

@@ -225,8 +225,7 @@ export class AdmissionQueue {
   }
 
   #takePlace(ticket: AdmissionTicket, key: string): void {
-    const resource = this.#keys.get(key) ?? new Resource();
-    this.#keys.set(key, resource);
+    const resource = this.#keys.getOrInsertComputed(key, () => new Resource());
     resource.holders.add(ticket);
   }
 

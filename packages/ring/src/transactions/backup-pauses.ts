@@ -71,8 +71,7 @@ export class BackupPauses {
     const attempt = this.#attempts.get(id) ?? this.#begin(id);
     const share = backupShareOf(this.#deps.partitions(), partition);
     if (!this.#pausing.has(attempt) || backupShareName(share) !== planned) return PAUSE_ENDED;
-    const pause = attempt.pauses.get(partition) ?? { token: this.#deps.uniqueId(), share };
-    attempt.pauses.set(partition, pause);
+    const pause = attempt.pauses.getOrInsertComputed(partition, () => ({ token: this.#deps.uniqueId(), share }));
     const locks = table.locksInPartition(partition);
     if (locks.some(({ queue }) => queue.isInDoubt)) return IN_DOUBT;
     for (const lock of locks) if (lock.written === undefined) table.end(lock);

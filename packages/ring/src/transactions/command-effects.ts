@@ -56,8 +56,6 @@ export class CommandEffects {
   }
 
   #in(slot: SlotId): Growing<SlotChanges> {
-    const changes = this.#slots.get(slot) ?? { wallMs: this.#wallMs, writes: [], expired: [], pages: [], events: [] };
-    this.#slots.set(slot, changes);
-    return changes;
+    return this.#slots.getOrInsert(slot, { wallMs: this.#wallMs, writes: [], expired: [], pages: [], events: [] });
   }
 }

@@ -39,8 +39,7 @@ export class PageTree {
 
   /** A page keeps its first parent, so damaged references cannot form a cycle. */
   #link(parent: number, pages: readonly number[]): void {
-    const children = this.#children.get(parent) ?? [];
-    this.#children.set(parent, children);
+    const children = this.#children.getOrInsert(parent, []);
     for (const page of pages) {
       if (this.#parents.has(page)) continue;
       this.#parents.set(page, parent);

@@ -116,8 +116,7 @@ export class StoredRecords {
   }
 
   #remember(record: StoredRecord): void {
-    const records = this.#slots.get(record.slot) ?? new Map<string, StoredRecord>();
-    this.#slots.set(record.slot, records.set(record.content.transaction.id, record));
+    this.#slots.getOrInsert(record.slot, new Map()).set(record.content.transaction.id, record);
   }
 
   #freeNumberIn(slot: SlotId): number {

@@ -23,8 +23,7 @@ export class GossipLogger {
     this.#denials = denials;
     for (const { actor, node: peer, gossip } of members) {
       const { accusers, health, silentMs } = gossip;
-      const condition = this.#down.get(actor) ?? new DebouncedCondition();
-      this.#down.set(actor, condition);
+      const condition = this.#down.getOrInsertComputed(actor, () => new DebouncedCondition());
       const down = condition.update(health === 'down', nowMs);
       if (down === 'began') this.#log.emit('member-down', { peer, accusers: accusers.join(), silentMs });
       else if (down !== undefined) this.#log.emit('member-alive', { peer, downMs: down });

@@ -47,8 +47,7 @@ export class BackgroundJobMonitor {
   readonly ended = (job: string, tookMs: number, error: Error | undefined): void => {
     // Jobs are aborted during shutdown, which is not a failure.
     if (this.#isClosing) return;
-    const counts = this.stats.get(job) ?? new JobCountsAndDurations();
-    this.stats.set(job, counts);
+    const counts = this.stats.getOrInsertComputed(job, () => new JobCountsAndDurations());
     counts.observe(tookMs * 1000);
     counts[error === undefined ? 'done' : 'failed'] += 1;
     if (job === 'flush' && tookMs >= SLOW_FLUSH_MS) this.#log.emit('flush-slow', { tookMs: Math.round(tookMs) });

@@ -168,8 +168,7 @@ export class NodeStateLogger {
     if (back === 'began') this.#log.emit('clock-set-back', { aheadMs });
     else if (back !== undefined) this.#log.emit('clock-caught-up', { aheadForMs: back });
     for (const [peer, peerAheadMs] of this.#clocksAhead) {
-      const transition = this.#clockSkews.get(peer) ?? new DebouncedCondition(AGREE_MS);
-      this.#clockSkews.set(peer, transition);
+      const transition = this.#clockSkews.getOrInsertComputed(peer, () => new DebouncedCondition(AGREE_MS));
       const apart = transition.update(Math.abs(peerAheadMs) >= CLOCK_SKEW_WARNING_MS, nowMs);
       if (apart === 'began') this.#log.emit('clock-differs', { peer, aheadMs: peerAheadMs });
       else if (apart !== undefined) this.#log.emit('clock-agrees', { peer, differedMs: apart });

@@ -23,8 +23,7 @@ export class ReplicaMoveLogger {
     // not be logged as an outage.
     const arriving = open.map(({ kind, node, replacement }) => (kind === 'add' ? node : replacement));
     for (const { node: member, isUp } of members) {
-      const condition = this.#displaced.get(member) ?? new DebouncedCondition();
-      this.#displaced.set(member, condition);
+      const condition = this.#displaced.getOrInsertComputed(member, () => new DebouncedCondition());
       if (open.length > 0 && (isUp || arriving.includes(member)) && !condition.isActive) continue;
       const displaced = condition.update(Object.hasOwn(moves.displaced, member), nowMs);
       if (displaced === 'began') this.#log.emit('replicas-displaced', { member });

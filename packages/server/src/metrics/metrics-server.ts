@@ -182,8 +182,8 @@ class RolloutProbes {
    * one computation.
    */
   #status(ring: RingApi, scope: RestartScope): Promise<RollingRestartStatus> {
-    const survey = this.#surveys.get(scope) ?? ring.rolloutStatus(scope).finally(() => this.#surveys.delete(scope));
-    this.#surveys.set(scope, survey);
-    return survey;
+    return this.#surveys.getOrInsertComputed(scope, () =>
+      ring.rolloutStatus(scope).finally(() => this.#surveys.delete(scope)),
+    );
   }
 }

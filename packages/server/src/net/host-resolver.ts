@@ -32,9 +32,7 @@ export class HostResolver {
   }
 
   addressesOf(host: string): Promise<LookupAddress[]> {
-    const answer = this.#inFlight.get(host) ?? this.#beginLookup(host);
-    this.#inFlight.set(host, answer);
-    return answer;
+    return this.#inFlight.getOrInsertComputed(host, () => this.#beginLookup(host));
   }
 
   #beginLookup(host: string): Promise<LookupAddress[]> {

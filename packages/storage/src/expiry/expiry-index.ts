@@ -96,9 +96,7 @@ export class ExpiryIndex {
   }
 
   #expiriesOf(table: Table): TableExpiryTracker {
-    let expiries = this.#tables.get(table);
-    if (expiries === undefined) this.#tables.set(table, (expiries = new TableExpiryTracker(table, this.#blocks)));
-    return expiries;
+    return this.#tables.getOrInsertComputed(table, () => new TableExpiryTracker(table, this.#blocks));
   }
 
   #allMemtables(): RefCountedMemtable[] {

@@ -78,8 +78,7 @@ export class TableExpiryTracker {
     const index = inHoles.hasPartition(partition) ? undefined : await this.#readIndex(partition);
     if (index === undefined) return this.#settle(partition, NEVER);
     const count = indexEntryCount(index);
-    const seconds = this.#blockSeconds.get(partition) ?? new Uint32Array(count);
-    this.#blockSeconds.set(partition, seconds);
+    const seconds = this.#blockSeconds.getOrInsertComputed(partition, () => new Uint32Array(count));
     const cursor = new BlockCursor(this.#table);
     for (let block = 0; block < count; block += 1) {
       if (!isDue(seconds[block] as number, search.cutoffMs)) continue;

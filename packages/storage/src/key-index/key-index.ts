@@ -300,9 +300,7 @@ export class KeyIndex {
   }
 
   #indexOf(db: number): DatabaseIndex {
-    const index = this.#databases.get(db) ?? new DatabaseIndex(db);
-    this.#databases.set(db, index);
-    return index;
+    return this.#databases.getOrInsertComputed(db, () => new DatabaseIndex(db));
   }
 
   #tablesOf(index: DatabaseIndex): LiveTable[] {

@@ -173,8 +173,7 @@ class ReplacedSink implements EntrySink {
   record(_change: number, bytes: Uint8Array, keyStart: number, start: number, end: number): void {
     const ref = this.#find(bytes, keyStart, start);
     if (!this.#missing.has(ref)) return;
-    const record = this.records.get(ref) ?? new LoggedRecord();
-    this.records.set(ref, record);
+    const record = this.records.getOrInsertComputed(ref, () => new LoggedRecord());
     record.replace(bytes, start, end);
   }
 

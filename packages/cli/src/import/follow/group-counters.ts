@@ -30,8 +30,7 @@ export class GroupCounters {
   /** Records the groups that a replayed command advances, resets or destroys. */
   observe(name: string, key: SourceDbAndKey, args: readonly Uint8Array[]): void {
     if (name === 'XCLAIM' && upperCaseArgument(args.at(-2)) === 'LASTID') {
-      const stream = this.#streams.get(keyId(key)) ?? { key, lastIds: new Map<string, string>() };
-      this.#streams.set(keyId(key), stream);
+      const stream = this.#streams.getOrInsertComputed(keyId(key), () => ({ key, lastIds: new Map<string, string>() }));
       stream.lastIds.set(textOfReply(args[2]), textOfReply(args.at(-1)));
     } else if (name === 'XGROUP' && ['SETID', 'DESTROY'].includes(upperCaseArgument(args[1]))) {
       const stream = this.#streams.get(keyId(key));

@@ -128,8 +128,7 @@ export class NotificationFeed implements ChangeFeed {
     this.#copyingCount = changed.size;
     const byDb = new Map<number, Uint8Array[]>();
     for (const { db, name } of changed) {
-      const names = byDb.get(db) ?? [];
-      byDb.set(db, names);
+      const names = byDb.getOrInsert(db, []);
       if (names.push(name) === KEYS_PER_COPY) await this.#copy(db, names.splice(0));
     }
     for (const [db, names] of byDb) await this.#copy(db, names);

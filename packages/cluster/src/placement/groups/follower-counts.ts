@@ -33,9 +33,8 @@ export class FollowerCounts {
 export function followersPerLeader(rows: readonly Iterable<number>[]): number {
   const followers = new Map<number | undefined, Set<number>>();
   for (const [leader, ...others] of rows) {
-    const known = followers.get(leader) ?? new Set();
+    const known = followers.getOrInsert(leader, new Set());
     for (const node of others) known.add(node);
-    followers.set(leader, known);
   }
   return [...followers.values()].reduce((sum, { size }) => sum + size, 0) / Math.max(followers.size, 1);
 }

@@ -31,8 +31,7 @@ export class LatencyEvents {
    */
   add(event: string, latencyMs: number, wallMs: number): void {
     const wallSeconds = Math.floor(wallMs / 1000);
-    const series = this.#series.get(event) ?? { samples: [], worstMs: 0 };
-    this.#series.set(event, series);
+    const series = this.#series.getOrInsert(event, { samples: [], worstMs: 0 });
     series.worstMs = Math.max(series.worstMs, latencyMs);
     const last = series.samples.at(-1);
     if (last?.wallSeconds === wallSeconds) {

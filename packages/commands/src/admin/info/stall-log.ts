@@ -63,8 +63,7 @@ export class StallLog {
 
 function addToTotals(byCause: Map<string, StallTotals>, { durationMs, parts }: Stall): void {
   for (const [index, [cause, ms]] of parts.entries()) {
-    const totals = byCause.get(cause) ?? { count: 0, longestMs: 0, totalMs: 0 };
-    byCause.set(cause, totals);
+    const totals = byCause.getOrInsert(cause, { count: 0, longestMs: 0, totalMs: 0 });
     totals.totalMs += ms;
     if (index > 0) continue;
     totals.count += 1;
