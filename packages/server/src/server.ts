@@ -468,42 +468,22 @@ export function toRespServerOptions(
   runtime: NodeRuntime,
   certificates?: Certificates,
 ): RespServerOptions {
-  const { bind, advertise, connectionRate, tlsConnectionRate } = options;
-  const { host, port, maxConnections, version, dataDirectory, engine, debugCommand } = options;
+  const { port, maxConnections, dataDirectory, engine, debugCommand } = options;
   const throttle = new LogThrottle(() => runtime.ports.clock.monotonicMs());
   const saveThrottle = new LogThrottle(() => runtime.ports.clock.monotonicMs());
   const clientLimit = runtime.clientLimit(maxConnections);
   return {
-    host,
-    bind,
-    advertise,
-    port,
+    ...options,
     certificates,
     tls: clientTlsSettings(options, certificates, runtime.log),
     isProtectedMode: isProtectedMode(options, port),
-    connectionRate,
-    tlsConnectionRate,
-    unixSocket: options.unixSocket,
-    unixSocketMode: options.unixSocketMode,
-    isPortClosed: options.isPortClosed,
-    keepaliveSeconds: options.keepaliveSeconds,
     maxConnections: Math.min(maxConnections, clientLimit()),
     clientLimit,
     limits: DEFAULT_RESP_LIMITS,
-    latencyBudgetMs: options.latencyBudgetMs,
-    version,
     runId: randomBytes(20).toString('hex'),
-    machineId: options.machineId,
     directory: resolve(dataDirectory),
     sync: (engine?.syncEveryMs ?? 0) > 0 ? 'everysec' : 'always',
     debugAllowed: debugCommand === true,
-    disabledCommands: options.disabledCommands,
-    clusterEnabled: options.clusterEnabled,
-    sentinelName: options.sentinelName,
-    sentinelMinority: options.sentinelMinority,
-    sentinelReplicaRole: options.sentinelReplicaRole,
-    clientScope: options.clientScope,
-    zone: options.zone,
     scriptWorkers: new ScriptThreads(),
     files: new DataDirectoryFiles(dataDirectory, options.redisPaths),
     onSaveFailed: (reason) => saveThrottle.emit((untold) => runtime.log.emit('save-failed', { reason, untold })),
