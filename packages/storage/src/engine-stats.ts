@@ -36,7 +36,6 @@ export interface EngineStats extends SyncSummary {
   readonly keyIndexes: readonly KeyIndexStatus[];
   readonly flushedBytes: number;
   readonly compactionSteps: number;
-  readonly compactedInBytes: number;
   readonly compactedOutBytes: number;
   readonly blockReads: number;
   readonly blockReadBytes: number;
@@ -82,7 +81,6 @@ export function engineStatsOf(engine: Engine): EngineStats {
     keyIndexes: engine.parts.keyIndex.status(),
     flushedBytes: flusher.flushedBytes,
     compactionSteps: compactor.steps,
-    compactedInBytes: compactor.bytesIn,
     compactedOutBytes: compactor.bytesOut,
     blockReads: blocks.diskReads,
     blockReadBytes: blocks.diskBytes,

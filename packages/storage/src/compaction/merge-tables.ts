@@ -50,17 +50,8 @@ export type MergeProgress = 'more' | 'done' | 'needs-disk';
 const NO_BYTES = new Uint8Array(0);
 
 export class TableMerge {
-  /** Number of distinct keys that the merge has read from its input. */
-  entriesIn = 0;
-  entriesOut = 0;
-  /**
-   * `bytesIn` is the total size of the keys and records that the merge has read, and `bytesOut` of those it has
-   * written.
-   */
+  /** The total size of the keys and records that the merge has read. */
   bytesIn = 0;
-  bytesOut = 0;
-  /** Number of tombstones and expired values that the merge dropped, as allowed by its `TombstonePurgeRule`. */
-  purged = 0;
   /**
    * The keys of the expired values that the merge dropped. The per-database key counts include expired values, and must
    * be reduced for these keys. Dropped tombstones are not listed, because they are not counted.
@@ -108,7 +99,6 @@ export class TableMerge {
   #take(): void {
     const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = this.#input;
     const length = keyEnd - keyStart + recordEnd - recordStart;
-    this.entriesIn += 1;
     this.bytesIn += length;
     if (this.#newer?.covers(keyBytes, keyStart, keyEnd) === true) return;
     const { atBottom } = this.#rule;
@@ -117,8 +107,6 @@ export class TableMerge {
       return;
     }
     this.#output.add(keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd);
-    this.entriesOut += 1;
-    this.bytesOut += length;
   }
 
   #ruleOf(key: Uint8Array, start: number): TombstonePurgeRule {
@@ -127,7 +115,6 @@ export class TableMerge {
   }
 
   #purge(): void {
-    this.purged += 1;
     const { keyBytes, keyStart, keyEnd, recordBytes, recordStart } = this.#input;
     if (keyEnd - keyStart < KEY_PREFIX_BYTES) throw new DamageError('a stored key', keyStart, 'it is too short');
     const stamp =

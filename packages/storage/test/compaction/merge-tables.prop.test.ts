@@ -76,8 +76,7 @@ function agree(numRuns: number, delaysFrom: (numbers: number[]) => DiskMissSched
       const gone = rule.atBottom ? merged.filter((entry) => isOld(entry, rule)) : [];
       const kept = merged.filter((entry) => !gone.includes(entry));
       assert.deepEqual(output.entries, kept);
-      assert.deepEqual([merge.entriesIn, merge.entriesOut, merge.purged], [merged.length, kept.length, gone.length]);
-      assert.deepEqual([merge.bytesIn, merge.bytesOut], [bytesOf(merged), bytesOf(kept)]);
+      assert.equal(merge.bytesIn, bytesOf(merged));
       const values = gone.filter(({ record }) => decodeRecord(record).siblings[0]?.tombstone !== true);
       assert.deepEqual(
         merge.purgedKeys,
