@@ -30,11 +30,5 @@ export const HELP_STYLE: Partial<Help> = {
 };
 
 export function wrapText(text: string): string {
-  const lines: string[] = [];
-  for (const word of text.split(' ')) {
-    const last = lines.at(-1);
-    if (last === undefined || last.length + 1 + word.length > WIDTH) lines.push(word);
-    else lines[lines.length - 1] = `${last} ${word}`;
-  }
-  return lines.join('\n');
+  return new Help().boxWrap(text, WIDTH);
 }

@@ -33,7 +33,7 @@ export async function requestMemberAddresses(
 ): Promise<(AddressExchangeReply & { readonly node: string }) | undefined> {
   try {
     const place = { host, port: peerPort, ...(node !== undefined && { node }) };
-    const reply = await withRequestTimeout(signal, (limit) => dialer.ask(place, JSON.stringify(question), limit));
+    const reply = await dialer.ask(place, JSON.stringify(question), withRequestTimeout(signal));
     const presence = parseAddressExchangeReply(reply.answer);
     return presence && { ...presence, node: reply.node };
   } catch (error) {
@@ -72,7 +72,7 @@ export async function sendJoinRequest(
       member,
       features: protocolFeatures(),
     } satisfies PeerRequest);
-    return (await withRequestTimeout(signal, (limit) => dialer.ask({ host, port }, question, limit, 'first'))).answer;
+    return (await dialer.ask({ host, port }, question, withRequestTimeout(signal), 'first')).answer;
   } catch (error) {
     if (!(error instanceof DialError)) throw error;
     if (error.failure === 'needs-password') throw new JoinRefusal('refused', PASSWORD_PROBLEM);
@@ -117,19 +117,7 @@ async function joinViaClientPort(endpoint: Endpoint, member: string): Promise<st
   }
 }
 
-/**
- * Runs `work` with a timeout. The signal passed to `work` aborts after `REQUEST_TIMEOUT_MS`, or earlier if `signal`
- * aborts.
- */
-export async function withRequestTimeout<T>(signal: AbortSignal, work: (limit: AbortSignal) => Promise<T>): Promise<T> {
-  const limit = new AbortController();
-  const end = (): void => limit.abort();
-  const timer = setTimeout(end, signal.aborted ? 0 : REQUEST_TIMEOUT_MS);
-  signal.addEventListener('abort', end);
-  try {
-    return await work(limit.signal);
-  } finally {
-    clearTimeout(timer);
-    signal.removeEventListener('abort', end);
-  }
+/** Returns a signal that aborts after `REQUEST_TIMEOUT_MS`, or earlier if `signal` aborts. */
+function withRequestTimeout(signal: AbortSignal): AbortSignal {
+  return AbortSignal.any([signal, AbortSignal.timeout(REQUEST_TIMEOUT_MS)]);
 }

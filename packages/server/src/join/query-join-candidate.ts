@@ -6,7 +6,7 @@
 import { type Endpoint, endpointText, type MemberAddress } from '@torc/base/address';
 import { AskError, sendOneRespCommand } from '../net/ask-server.ts';
 import { DialError, type DialFailure, type PeerDialer } from '../peer-auth/peer-dialer.ts';
-import { REQUEST_TIMEOUT_MS, withRequestTimeout } from './member-requests.ts';
+import { REQUEST_TIMEOUT_MS } from './member-requests.ts';
 import { addressText, isPort } from '../settings/node-address.ts';
 import { type JoinCandidate, parseJoinCandidate, type PeerRequest } from './peer-requests.ts';
 
@@ -45,11 +45,8 @@ async function describe(dialer: PeerDialer, endpoint: Endpoint): Promise<JoinCan
   if (!isPort(endpoint.port)) return new DialError('absent', 'the default peer port (port + 10000) is above 65535');
   try {
     const question = JSON.stringify({ kind: 'describe' } satisfies PeerRequest);
-    const never = new AbortController().signal;
     const passwordUse = dialer.credentials.password?.isRequired === true ? 'only' : 'on-demand';
-    const { node, answer } = await withRequestTimeout(never, (limit) =>
-      dialer.ask(endpoint, question, limit, passwordUse),
-    );
+    const { node, answer } = await dialer.ask(endpoint, question, AbortSignal.timeout(REQUEST_TIMEOUT_MS), passwordUse);
     const candidate = parseJoinCandidate(answer);
     if (candidate?.member.node === node) return candidate;
     return new DialError('cut', `${node} already belongs to a ring, or is bootstrapping one`);
