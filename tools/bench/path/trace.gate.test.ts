@@ -9,7 +9,7 @@ import { DEFAULT_WARM_REQUESTS } from './options.ts';
 import { tracePath } from './trace.ts';
 
 /** Lower this when the path gets shorter. A feature that a plain SET does not use is no reason to raise it. */
-const MAX_FUNCTIONS = 850;
+const MAX_FUNCTIONS = 799;
 
 test(`a forwarded SET runs at most ${MAX_FUNCTIONS} functions on all nodes together`, async (t) => {
   const folder = mkdtempSync(join(tmpdir(), 'torc-path-'));

@@ -49,7 +49,8 @@ export const MIN_CALLS = 0.5;
 const KEYS = 30;
 const REQUESTS = 200;
 const COUNTED_RUNS = 3;
-const CLOCK_SLOWDOWN = 200;
+/** After 250 ms of the nodes' time the load counts as steady, and appends are batched. A trace must end before. */
+const CLOCK_SLOWDOWN = 1000;
 const SLOWABLE_CLOCK = new URL('slowable-clock.ts', import.meta.url).href;
 
 /** `main` is the main file of a bundle, and `folder` receives the nodes' data. */
