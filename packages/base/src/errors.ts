@@ -92,3 +92,17 @@ export function stripNothingWasWrittenClause(message: string): string {
 export function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
 }
+
+/** Returns `fallback` if `call` throws an error of one of the `expected` classes. Other errors are rethrown. */
+export function fallbackOn<T, Fallback>(
+  expected: readonly (abstract new (...args: never) => Error)[],
+  fallback: Fallback,
+  call: () => T,
+): T | Fallback {
+  try {
+    return call();
+  } catch (error) {
+    if (!expected.some((kind) => error instanceof kind)) throw error;
+    return fallback;
+  }
+}

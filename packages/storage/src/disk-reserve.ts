@@ -9,7 +9,7 @@
  * With the option `reserveStepBytes`, a small directory has a small reserve, because deleting, flushing and compacting
  * little data takes little space. The engine grows the file before it admits a write, so the data cannot outrun it.
  */
-import { DiskError } from '@torc/base/errors';
+import { DiskError, fallbackOn } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import type { EngineOptions } from './options.ts';
 
@@ -74,12 +74,7 @@ export class DiskReserve {
    * instead of trying a write, because a trial write would take space away from other writers.
    */
   fits(times: number): boolean {
-    try {
-      return this.#disk.freeBytes() >= this.wantedBytes * times;
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      return false;
-    }
+    return fallbackOn([DiskError], false, () => this.#disk.freeBytes() >= this.wantedBytes * times);
   }
 
   /** Creates the reserve asynchronously unless it exists. If it does not fit, deletes all of it and returns `false`. */

@@ -1,5 +1,6 @@
 /** Resolves a member given on the command line, either by name or by the address that was passed to `torc add`. */
 import { lookup } from 'node:dns/promises';
+import { fallbackOn } from '@torc/base/errors';
 import { parseAddress } from '@torc/server/settings/node-address';
 import { PeerListError } from '@torc/server/settings/peer-list';
 import { type NodeEndpoint, fetchNodeStatus } from '../ask-node.ts';
@@ -11,7 +12,7 @@ export const MEMBER_ARGUMENT_HELP = 'name or host:port of the member, as shown b
  * unchanged, for the ring to validate as a name.
  */
 export async function resolveMemberName(endpoint: NodeEndpoint, typed: string): Promise<string> {
-  const address = addressIn(typed);
+  const address = fallbackOn([PeerListError], undefined, () => parseAddress(typed));
   if (address === undefined) return typed;
   const { places = {} } = await fetchNodeStatus(endpoint);
   const atPort = Object.entries(places).filter(([, { respPort, peerPort }]) =>
@@ -26,15 +27,6 @@ export async function resolveMemberName(endpoint: NodeEndpoint, typed: string): 
   // Accept the match only if it is unique. A DNS name, such as that of a load-balanced service, may resolve to several
   // members.
   return match === undefined || others.length > 0 ? typed : match[0];
-}
-
-function addressIn(text: string): ReturnType<typeof parseAddress> | undefined {
-  try {
-    return parseAddress(text);
-  } catch (error) {
-    if (!(error instanceof PeerListError)) throw error;
-    return undefined;
-  }
 }
 
 function ipAddressesOf(host: string): Promise<readonly string[]> {

@@ -1,13 +1,9 @@
 /** Checks the shape of JSON that comes from a peer or from a file. */
+import { fallbackOn } from '@torc/base/errors';
 
 /** Returns `undefined` if the text is not JSON. */
 export function parseJson(text: string): unknown {
-  try {
-    return JSON.parse(text);
-  } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error;
-    return undefined;
-  }
+  return fallbackOn([SyntaxError], undefined, (): unknown => JSON.parse(text));
 }
 
 export function isText(value: unknown): value is string {

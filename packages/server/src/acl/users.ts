@@ -9,7 +9,7 @@
  * 6. A change takes effect even without a majority, so that a password can be revoked during an outage. It is reported
  *    as done only if a majority has stored it, and no simultaneous edit can replace it unseen.
  */
-import { DiskError } from '@torc/base/errors';
+import { DiskError, fallbackOn } from '@torc/base/errors';
 import type { CommandCatalog } from '@torc/commands/acl/command-catalog';
 import { type AclUserWithRights, CompiledAclRights } from '@torc/commands/acl/rights';
 import {
@@ -416,12 +416,9 @@ export class Users implements UserStore {
    * here but stay stored.
    */
   #parseRules(rules: string): User {
-    try {
-      return applyRules(NEW_USER_DEFAULTS, rules.split(' '), { catalog: this.#deps.catalog, keepsUnknown: true });
-    } catch (error) {
-      if (!(error instanceof RuleError)) throw error;
-      return NEW_USER_DEFAULTS;
-    }
+    return fallbackOn([RuleError], NEW_USER_DEFAULTS, () =>
+      applyRules(NEW_USER_DEFAULTS, rules.split(' '), { catalog: this.#deps.catalog, keepsUnknown: true }),
+    );
   }
 
   #setAccount(name: string, user: User): void {

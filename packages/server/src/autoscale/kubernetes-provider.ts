@@ -11,6 +11,7 @@
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
+import { parseJson } from '@torc/commands/scripting/json-checks';
 import { type ManagedNode, type NodeProvider, ProviderError } from '@torc/control/autoscale/provider';
 import { lookupHost } from '../net/host-resolver.ts';
 import { decodeTextFile } from '../process/decode-text-file.ts';
@@ -164,10 +165,5 @@ async function textIn(path: string | undefined): Promise<string | undefined> {
 }
 
 function objectOf(text: string): ApiObject {
-  try {
-    return (JSON.parse(text) as ApiObject | null) ?? {};
-  } catch (error) {
-    if (error instanceof SyntaxError) return {};
-    throw error;
-  }
+  return parseJson(text) ?? {};
 }

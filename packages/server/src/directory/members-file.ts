@@ -7,7 +7,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Advice, SERVER_ADVICE } from '@torc/base/advice';
 import { asciiBytes } from '@torc/base/bytes';
-import { DamageError } from '@torc/base/errors';
+import { DamageError, fallbackOn } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { MembershipError } from '@torc/ring/membership/enrol';
 import {
@@ -90,12 +90,9 @@ export function writeMembers(disk: Disk, stored: StoredMembers): Promise<void> {
 /** Parses the `member` lines of the file. Returns an empty list if they are invalid. */
 function listOf(lines: string): readonly PeerListEntry[] {
   const entries = lines.split('\n').slice(0, -1);
-  try {
-    return validateMemberList(entries.map((line) => parseMember(line.slice('member '.length))));
-  } catch (error) {
-    if (!(error instanceof PeerListError)) throw error;
-    return [];
-  }
+  return fallbackOn([PeerListError], [], () =>
+    validateMemberList(entries.map((line) => parseMember(line.slice('member '.length)))),
+  );
 }
 
 function textOf({ node, members }: StoredMembers): string {

@@ -9,7 +9,7 @@
  * 3. The data directory is validated before any join request is sent, because such a request may make this node a
  *    member.
  */
-import { CodecError } from '@torc/base/errors';
+import { CodecError, fallbackOn } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import type { PeerIdentity } from '@torc/base/ports/transport';
 import {
@@ -376,10 +376,5 @@ function onForeignPeer(port: PeerPort, found: (who: PeerIdentity) => void): void
 }
 
 function identityIn({ bytes, start, end }: FrameReader): PeerIdentity | undefined {
-  try {
-    return decodeHello(bytes, start, end).identity;
-  } catch (error) {
-    if (!(error instanceof CodecError)) throw error;
-    return undefined;
-  }
+  return fallbackOn([CodecError], undefined, () => decodeHello(bytes, start, end).identity);
 }

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { MemberAddress } from '@torc/base/address';
 import { assert } from '@torc/base/assert';
-import { DamageError, DiskError } from '@torc/base/errors';
+import { DamageError, DiskError, fallbackOn } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import {
   enrolDataDirectory,
@@ -88,12 +88,7 @@ export function resolveOwnAddress({ members, node, address }: PeerSettings, opti
 
 /** Returns the id of the ring that a data directory belongs to. Returns `undefined` if it is new or unreadable. */
 export function readClusterId(disk: Disk): string | undefined {
-  try {
-    return readIdentity(disk)?.clusterId;
-  } catch (error) {
-    if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
-    return undefined;
-  }
+  return fallbackOn([DamageError, DiskError], undefined, () => readIdentity(disk)?.clusterId);
 }
 
 /** Manages a member's peer port and outgoing peer requests, from binding the port until shutdown. */

@@ -4,6 +4,7 @@
  */
 import type { MemberAddress } from '@torc/base/address';
 import { protocolFeatures, UNNUMBERED_PROTOCOL } from '@torc/base/protocol';
+import { parseJson } from '@torc/commands/scripting/json-checks';
 import { normalizeHost, isWildcardAddress } from '../net/endpoint.ts';
 import { isPort } from '../settings/node-address.ts';
 import { type PeerListEntry, memberText, MAX_MEMBERS, parseMember, PeerListError } from '../settings/peer-list.ts';
@@ -64,7 +65,7 @@ type Fields = Readonly<Record<string, unknown>>;
 
 /** Returns `undefined` for an invalid line. Unknown fields are ignored, so that later releases can add fields. */
 export function parsePeerRequest(line: string): PeerRequest | undefined {
-  const { kind, member, freeBytes, features, settings, clusterId, address: told, hasMet } = fieldsOf(jsonOf(line));
+  const { kind, member, freeBytes, features, settings, clusterId, address: told, hasMet } = fieldsOf(parseJson(line));
   if (kind === 'describe' || kind === 'check-password') return { kind };
   if (kind === 'join' && typeof member === 'string')
     return { kind, member, ...(isSize(freeBytes) && { freeBytes }), ...descriptionOf(features, settings) };
@@ -83,7 +84,7 @@ export function encodeJoinCandidate({
 }
 
 export function parseJoinCandidate(line: string): JoinCandidate | undefined {
-  const { member, freeBytes, features, settings } = fieldsOf(jsonOf(line));
+  const { member, freeBytes, features, settings } = fieldsOf(parseJson(line));
   if (typeof member !== 'string' || !isSize(freeBytes)) return undefined;
   try {
     return { member: parseMember(member), freeBytes, ...descriptionOf(features, settings) };
@@ -98,7 +99,7 @@ export function encodeAddressExchangeReply({ places, ...rest }: AddressExchangeR
 }
 
 export function parseAddressExchangeReply(line: string): AddressExchangeReply | undefined {
-  const { clusterId, processId, timeMs, hasKeys, places } = fieldsOf(jsonOf(line));
+  const { clusterId, processId, timeMs, hasKeys, places } = fieldsOf(parseJson(line));
   if (typeof clusterId !== 'string' || typeof processId !== 'number') return undefined;
   const entries = Object.entries(fieldsOf(places)).flatMap(([node, told]) => {
     const address = addressOf(told);
@@ -116,7 +117,7 @@ export function parseAddressExchangeReply(line: string): AddressExchangeReply | 
 
 /** A member's protocol number according to its `TORC.STATUS`. Returns `undefined` for any other text. */
 export function parseProtocolFromStatus(text: string): number | undefined {
-  const { ring } = fieldsOf(jsonOf(text));
+  const { ring } = fieldsOf(parseJson(text));
   if (ring === undefined) return undefined;
   const { protocol } = fieldsOf(ring);
   return typeof protocol === 'number' ? protocol : UNNUMBERED_PROTOCOL;
@@ -142,13 +143,4 @@ function isSize(value: unknown): value is number {
 
 function fieldsOf(value: unknown): Fields {
   return typeof value === 'object' && value !== null ? (value as Fields) : {};
-}
-
-function jsonOf(line: string): unknown {
-  try {
-    return JSON.parse(line);
-  } catch (error) {
-    if (!(error instanceof SyntaxError)) throw error;
-    return undefined;
-  }
 }

@@ -3,7 +3,7 @@
  * (`sharding-layout-candidates.ts`). If no other member is up, a new node must still start, so it assumes its own
  * settings. It can revise that choice until it has met a member (`@torc/ring/membership/unconfirmed`).
  */
-import { DamageError, DiskError } from '@torc/base/errors';
+import { DamageError, DiskError, fallbackOn } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import type { EnrolOptions } from '@torc/ring/membership/enrol';
@@ -123,10 +123,5 @@ export class ShardingLayoutSelector {
 
 /** A directory with unreadable files counts as confirmed. The node reports or salvages them when it opens them. */
 export function unconfirmedIdentity(disk: Disk): DirectoryIdentity | undefined {
-  try {
-    return readIdentityIfNeverGreetedPeer(disk);
-  } catch (error) {
-    if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
-    return undefined;
-  }
+  return fallbackOn([DamageError, DiskError], undefined, () => readIdentityIfNeverGreetedPeer(disk));
 }

@@ -9,7 +9,7 @@
  */
 import { closeSync, constants, openSync, readSync, writeSync } from 'node:fs';
 import type { AppendMode } from '@torc/base/ports/disk';
-import { errorCodeOf } from '../process/error-code.ts';
+import { errorCodeOf, fallbackOnSystemError } from '../process/error-code.ts';
 
 const BLOCK_BYTES = 4096;
 const WINDOW_BYTES = 1024 * 1024;
@@ -107,10 +107,7 @@ function newWindow(): Uint8Array {
 /** Reopens the file through its descriptor, because it may have been renamed. */
 function reopenDirect(descriptor: number): number | undefined {
   if (process.platform !== 'linux') return undefined;
-  try {
-    return openSync(`/proc/self/fd/${descriptor}`, constants.O_WRONLY | constants.O_DIRECT);
-  } catch (error: unknown) {
-    if (errorCodeOf(error) === '') throw error;
-    return undefined;
-  }
+  return fallbackOnSystemError(undefined, () =>
+    openSync(`/proc/self/fd/${descriptor}`, constants.O_WRONLY | constants.O_DIRECT),
+  );
 }

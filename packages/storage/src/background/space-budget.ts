@@ -3,7 +3,7 @@
  * to the free space, minus a reserve for the log and upcoming flushes. Tables get smaller as free space shrinks,
  * because a large table cannot be rewritten in little space.
  */
-import { DiskError } from '@torc/base/errors';
+import { DiskError, fallbackOn } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 
@@ -20,12 +20,7 @@ const MIN_SHARE_OF_ALL = 1 / 512;
 
 /** Returns the free space, or 0 if it cannot be determined. */
 export function freeDiskBytes(disk: Disk): number {
-  try {
-    return Math.max(0, disk.freeBytes());
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    return 0;
-  }
+  return fallbackOn([DiskError], 0, () => Math.max(0, disk.freeBytes()));
 }
 
 /** Returns the target size for new tables. */

@@ -3,7 +3,7 @@
  * That is the case if the directory is new, if the process crashed before writing the first manifest, or if the
  * directory uses the legacy storage format.
  */
-import { DamageError } from '@torc/base/errors';
+import { DamageError, fallbackOn } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { FILE_HEADER_BYTES, FRAME_HEADER_BYTES } from '../commit-log/frame.ts';
 import { readFileHeader } from '../commit-log/log-reader.ts';
@@ -38,12 +38,7 @@ export function describeMissingManifest(disk: Disk, names: readonly string[]): s
  * header later.
  */
 function versionOf(disk: Disk, path: string): number {
-  try {
-    return readFileHeader(disk, path, 'log').version;
-  } catch (error) {
-    if (!(error instanceof DamageError)) throw error;
-    return 0;
-  }
+  return fallbackOn([DamageError], 0, () => readFileHeader(disk, path, 'log').version);
 }
 
 /** Whether the segment contains a frame. Even a torn frame is never all zeros. */
