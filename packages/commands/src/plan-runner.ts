@@ -34,7 +34,7 @@ export class OrderedCommand {
   /** `undefined` if the command conflicts with all others. */
   keys: KeyHashes | undefined = undefined;
   previous: OrderedCommand | undefined = undefined;
-  /** The request that carries the whole command, once there is one. */
+  /** The request that sends the whole command to one leader. Undefined before the start, and for other routes. */
   request: RoutedRequest | undefined = undefined;
   /** Whether the command and its predecessors have ended. */
   hasLeft = false;
@@ -60,7 +60,7 @@ export class PlanRunner {
   #unindexed: OrderedCommand | undefined = undefined;
   /** The commands whose predecessors have just left. A list instead of recursion, because a queue can be long. */
   readonly #leaving: OrderedCommand[] = [];
-  /** The last number that stood for the keys of a command without any. It is beyond the hashes of keys. */
+  /** Counts from above all key hashes, to give each keyless command a placeholder key of its own. */
   #placeholderKey = 2 ** 32;
 
   /** Returns the command that the planned one must come after, or a stand-in if there are several. */
@@ -159,7 +159,7 @@ export function mayStartAfter(plan: CommandPlan, previous: OrderedCommand | unde
   const { request } = previous;
   const leaders = plan.call.ringHost?.leaders;
   if (leaders === undefined || request?.role !== 'command' || plan.command.blocking !== undefined) return false;
-  // The hash ranges also differ if the database's layout has changed since the earlier command.
+  // A chain has one hash range. Even the same key has another range once the database's layout has changed.
   if (plan.route !== 'leader' || plan.rangeId !== request.rangeId) return false;
   // In a sharded database, a script without declared keys may be sent on to another leader.
   if (!plan.isUnsharded && (plan.isBarrier || request.keys === undefined)) return false;

@@ -135,7 +135,7 @@ async function* keysOfType(flags: ScanFlags, prefix: Uint8Array, type: string): 
     .toString('latin1')
     .replaceAll(/[*?[\\]/g, '\\$&');
   const options = ['MATCH', Buffer.from(`${escaped}*`, 'latin1'), 'TYPE', type, 'COUNT', '4096'];
-  // With `--key-scope node`, SCAN covers only this node. A restricted user may have nothing else.
+  // Prefer TORC.SCAN, because SCAN covers only one node with `--key-scope node`. The user's ACL may forbid TORC.SCAN.
   const name = (await hasRingScan(flags)) ? 'TORC.SCAN' : 'SCAN';
   let cursor = '0';
   do {

@@ -5,7 +5,7 @@ import editDistance from 'damerau-levenshtein';
 export function closestName(typed: string, known: readonly string[]): string | undefined {
   const maxDistance = Math.min(3, Math.ceil(typed.length / 3));
   const [best] = known
-    // The library's memory grows with the square of the longer name.
+    // Skip names whose length rules them out, because the edit distance needs memory quadratic in the length.
     .filter((name) => Math.abs(name.length - typed.length) <= maxDistance)
     .map((name) => ({ name, changes: editDistance(typed, name).steps }))
     .filter(({ changes }) => changes <= maxDistance)

@@ -57,7 +57,7 @@ export class CommandPlan {
     return (this.knownKeys ??= keyHashes(this.command, this.call.args, this.call.db));
   }
 
-  /** Call when the command has started or must wait. No memory budget covers the keys of a large command here. */
+  /** Frees the key hashes and parts, which no memory budget counts. Call when the command has started or must wait. */
   releaseKeys(): void {
     this.parts = undefined;
     this.knownKeys = undefined;
@@ -147,7 +147,7 @@ function isBarrier(plan: CommandPlan): boolean {
   // A script may use undeclared keys. If a read overtook the client's own write of such a key, NOLOOP would suppress
   // the invalidation of the stale value.
   if (call.session.tracking?.options.noLoop === true) return true;
-  // A script across slots takes long, so later commands on its undeclared keys would nearly always overtake it.
+  // A script that uses several slots is slow. Without a barrier, later commands on its undeclared keys would run first.
   return route !== 'leader' || hasScriptCrossedSlots(call, command);
 }
 

@@ -157,7 +157,7 @@ function rangeWords([low, high]: readonly [Word, Word], by: 'BYSCORE' | 'BYLEX',
   return reverse === true ? [high, low, by, 'REV', ...slice] : [low, high, by, ...slice];
 }
 
-/** Crossed values of `min` and `max` give an empty range, as in Redis. */
+/** If `min` is greater than `max`, the range is empty, as in Redis. */
 function scoreBoundWords({ min, max, gt, lt }: RangeOptions): [Word, Word] {
   if ((gt !== undefined && min !== undefined) || (lt !== undefined && max !== undefined))
     throw new TorcError('invalid', 'gt cannot be used together with min, nor lt with max');
