@@ -1,6 +1,5 @@
 /** Options for simulated rings with predictable leaders and timing, and an operator's actions on them. */
 import assert from 'node:assert/strict';
-import { withTargetPlacement } from '@torc/cluster/placement/target-placement';
 import type { RingApi } from '@torc/control/ring-api';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import type { SimRing, SimRingOptions } from '@torc/testkit/sim-ring';
@@ -14,7 +13,7 @@ export const ONE_PARTITION: SimRingOptions = {
   partitionBits: 0,
   partitionsPerMember: 0,
   editTopology: (topology) => ({
-    ...withTargetPlacement(topology),
+    ...topology,
     classes: topology.classes.map((placed) => ({
       ...placed,
       homes: placed.placements.map(({ replicas }) => replicas.map((_, at) => at + 1)),

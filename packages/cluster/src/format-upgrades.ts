@@ -1,76 +1,56 @@
 /**
- * The formats that a ring may use only after its voters have agreed on them (`docs/internals/formats/README.md`).
+ * The formats that each release has added, and that a ring's voters agree on (`docs/internals/formats/README.md`).
  *
- * 1. No member writes a format until its topology has it. Readers must not depend on that: a follower can receive a
- *    record before the topology that allows it.
- * 2. A format is proposed only if every member is known to support it. A member that has not been seen delays even a
- *    format of the oldest supported protocol: it may run a release that is no peer, but still serves or is returned to.
+ * 1. A ring takes all formats that its members can read in one change of its topology.
+ * 2. Readers do not depend on that: a follower can receive a record before the topology that allows it.
  * 3. A format is never removed. From then on, nodes below its protocol number are refused.
  */
-import { MIN_PROTOCOL } from '@torc/base/protocol';
-import type { GossipedMemberStatus } from './gossip/messages.ts';
-import { pendingShardingLayoutSwitchOf } from './layout/change-state.ts';
-import { allowsTransactions, withTransactions } from './transactions/topology-format.ts';
+import { MIN_PROTOCOL, PROTOCOL } from '@torc/base/protocol';
+import { withTargetPlacement } from './placement/target-placement.ts';
 import { labelOf, withLabel } from './topology/labels.ts';
-import { MIN_FORMAT_FOR_FEEDS, type Topology } from './topology/topology.ts';
+import { NEWEST_FORMAT_NUMBER, type Topology } from './topology/topology.ts';
 
-export interface FormatUpgrade {
+interface FormatUpgrade {
   /** The protocol number that every member needs. */
-  readonly minProtocol: number;
-  /** Whether gossip shows that a member supports the format, for a member that this node has not seen itself. */
-  readonly isSupportedBy?: (status: GossipedMemberStatus) => boolean;
+  readonly protocol: number;
   readonly isIn: (topology: Topology) => boolean;
-  /** The caller sets the epoch of the result. */
   readonly addTo: (topology: Topology) => Topology;
-  /**
-   * With `first-use`, a command that would write the format proposes it, so other rings can still be downgraded. With a
-   * condition, the leading voter proposes it as soon as that holds.
-   */
-  readonly when: 'first-use' | ((topology: Topology) => boolean);
 }
-
-export type FormatName = 'collections' | 'transactions' | 'feeds' | 'sloppy';
 
 const LEVELS_LABEL = 'levels-version';
 
-export const FORMAT_UPGRADES: Readonly<Record<FormatName, FormatUpgrade>> = {
-  collections: {
-    minProtocol: 5,
-    isIn: (topology) => topology.allowsCollections === true,
-    addTo: (topology) => ({ ...topology, allowsCollections: true }),
-    when: () => true,
-  },
-  // Intents and commit records, and also paged strings and flush marks.
-  transactions: {
-    minProtocol: 5,
-    isSupportedBy: allowsTransactions,
-    isIn: allowsTransactions,
-    addTo: withTransactions,
-    // Any MSET or DEL may need it, and its first use may come while a member is down whose release is unknown.
-    when: (topology) => pendingShardingLayoutSwitchOf(topology) === undefined,
-  },
-  feeds: {
-    minProtocol: 6,
-    isSupportedBy: allowsFeeds,
-    isIn: allowsFeeds,
-    addTo: (topology) => ({ ...withTransactions(topology), formatNumber: MIN_FORMAT_FOR_FEEDS }),
-    when: 'first-use',
+/** Oldest first. */
+const FORMAT_UPGRADES: readonly FormatUpgrade[] = [
+  // All formats up to change feeds.
+  {
+    protocol: 6,
+    isIn: ({ formatNumber }) => formatNumber >= NEWEST_FORMAT_NUMBER,
+    addTo: (topology) => ({
+      ...withTargetPlacement(topology),
+      formatNumber: NEWEST_FORMAT_NUMBER,
+      allowsCollections: true,
+    }),
   },
   // The level `sloppy` in the databases' default levels.
-  sloppy: {
-    minProtocol: 7,
+  {
+    protocol: 7,
     isIn: (topology) => labelOf(topology, LEVELS_LABEL) !== undefined,
     addTo: (topology) => withLabel(topology, LEVELS_LABEL, '2'),
-    when: 'first-use',
   },
-};
+];
 
-export function allowsFeeds({ formatNumber }: Pick<Topology, 'formatNumber'>): boolean {
-  return formatNumber >= MIN_FORMAT_FOR_FEEDS;
+/** Whether the ring has agreed on all formats up to those of this protocol. */
+export function hasFormats(topology: Topology, protocol: number): boolean {
+  return FORMAT_UPGRADES.every((upgrade) => upgrade.protocol > protocol || upgrade.isIn(topology));
+}
+
+/** Adds all formats up to those of this protocol. The epoch is unchanged. */
+export function withFormats(topology: Topology, protocol: number = PROTOCOL): Topology {
+  const missing = FORMAT_UPGRADES.filter((upgrade) => upgrade.protocol <= protocol && !upgrade.isIn(topology));
+  return { ...missing.reduce((next, { addTo }) => addTo(next), topology), epoch: topology.epoch };
 }
 
 /** The lowest protocol number that a member of a ring with this topology may have. */
 export function minProtocolOf(topology: Topology): number {
-  const used = Object.values(FORMAT_UPGRADES).filter(({ isIn }) => isIn(topology));
-  return Math.max(MIN_PROTOCOL, ...used.map(({ minProtocol }) => minProtocol));
+  return FORMAT_UPGRADES.findLast(({ isIn }) => isIn(topology))?.protocol ?? MIN_PROTOCOL;
 }

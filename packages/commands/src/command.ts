@@ -136,8 +136,6 @@ export interface CommandInfo {
 /** The point at which a command continues after a wait. */
 export type CommandStep =
   | { readonly kind: 'start' }
-  /** Like `start`, after a wait that ends for many commands at once. The scheduler spreads them over several turns. */
-  | { readonly kind: 'requeue' }
   | RunStep
   /** Starts a long run. With `hasMemory`, the run has waited for memory, and is not checked again. */
   | { readonly kind: 'long-run'; readonly hasMemory: boolean }

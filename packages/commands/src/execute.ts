@@ -21,14 +21,7 @@ import { keysOfPageRange } from '@torc/node/store/collections/page-key';
 import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
 import type { Call } from './call.ts';
-import {
-  type CommandWait,
-  continueWith,
-  failureStep,
-  waitForLock,
-  waitForTurn,
-  type WaitingCall,
-} from './command-waits.ts';
+import { type CommandWait, continueWith, failureStep, waitForLock, type WaitingCall } from './command-waits.ts';
 import type { Command, CommandStep, RunStep } from './command.ts';
 import { errorReplyOfException } from './errors.ts';
 import { conflictingKeyLock, SCRIPT_BUSY_ERROR } from './locked-keys.ts';
@@ -98,10 +91,6 @@ function start(
     const wait = waitForKeyLocks(call, command, START);
     if (wait !== undefined) return wait;
   }
-  if (call.node.pendingFormats.collections !== undefined) {
-    const wait = waitForCollections(call, command);
-    if (wait !== undefined) return wait;
-  }
   if (command.begin !== undefined) {
     const wait = prepare(call, command, arrival);
     if (wait !== undefined) return wait;
@@ -128,8 +117,6 @@ function resume(
     case 'forward':
     case 'return':
       return start(call, command, arrival, keysAhead);
-    case 'requeue':
-      return waitForTurn(call, START);
     case 'run':
       return runPrepared(call, command, step);
     case 'long-run':
@@ -165,8 +152,6 @@ function waitAfter(restart: Restart, call: Call, command: Command, waiting: Wait
       };
     case 'key-lock':
       return waitForLock(need.lock, START, false);
-    case 'format-upgrade':
-      return { reason: 'format-upgrade', until: need.until.then(() => ({ kind: 'requeue' })) };
     case 'cross-slot':
       return continueWith(origin.isForwarded ? { kind: 'return', result: 'cross-slot' } : { kind: 'forward' });
     case 'transaction':
@@ -197,8 +182,7 @@ function waitForDisk(
   // A transaction with many keys gets here only if it cannot run in slices.
   const keys = command.runsQueue === true ? commandKeys(command, call) : commandKeysUpToLimit(command, call);
   const loading = loadKeysFromDisk(call, pages.length === 0 ? keys : [...keys, ...pages], keysAhead);
-  const mayLoadAgain =
-    (command.opensCollections === true || mayReadStringPages(call, command)) && pageLoads < MAX_PAGE_LOADS;
+  const mayLoadAgain = (command.opensCollections === true || mayReadStringPages(command)) && pageLoads < MAX_PAGE_LOADS;
   const { reservation } = call.node.runSize;
   const next: RunStep = { kind: 'run', pageLoads: mayLoadAgain ? pageLoads + 1 : undefined, reservation };
   return { reason: 'disk', until: (reservation?.keepDuring(loading) ?? loading).then(() => next) };
@@ -214,17 +198,6 @@ function waitForKeyLocks(call: Call, command: Command, next: CommandStep): Comma
 /** Whether the command may lock a whole database in its `begin` step, as FLUSHDB does. */
 function mayOpenBarrier({ begin, writes }: Command): boolean {
   return begin !== undefined && writes;
-}
-
-/** Returns a wait if the command may create a collection, and the ring is about to allow that. */
-function waitForCollections({ node, session }: Call, command: Command): CommandWait | undefined {
-  const queued = command.runsQueue === true ? session.transaction?.queue.map((one) => one.command) : undefined;
-  const mayCreate = (row: Command): boolean =>
-    row.script !== undefined || (row.writes && row.opensCollections === true);
-  const upgrade = (queued ?? [command]).some(mayCreate)
-    ? node.pendingFormats.collections?.pauseIfImminent()
-    : undefined;
-  return upgrade && { reason: 'format-upgrade', until: upgrade.then(() => START) };
 }
 
 /** Calls the command's `begin`, unless that must wait. Returns `undefined` if there is nothing to prepare. */

@@ -12,7 +12,7 @@ import { ShardingLayoutChangeDriver } from './layout/change-driver.ts';
 import { CollectionPageRelocator } from './layout/collection-page-relocator.ts';
 import { ShardingLayoutSwitchParticipant } from './layout/switch-participant.ts';
 import type { JoinRingOptions, RingMember } from './member.ts';
-import { beginFormatUpgrades } from './formats/format-upgrader.ts';
+import { FormatUpgrader } from './formats/format-upgrader.ts';
 import { DEFAULT_CLIENT_DRAIN_MS } from './moves/member-queries.ts';
 import { DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS, ReplicaMover } from './moves/replica-mover.ts';
 import { SentinelMaster } from './sentinel/sentinel-master.ts';
@@ -29,7 +29,7 @@ function composeMember(opened: OpenedMember, options: JoinRingOptions): RingMemb
   const serving = composeRing(opened, options);
   const { ring, peers, changes, gossip, leaders, router, affinity, leaderPlacement, slowMembers } = serving.parts;
   const mover = moverOf(opened, { ring, peers, changes, gossip, leaders }, options);
-  const formatUpgraders = beginFormatUpgrades({ clock, probe, ring, peers, changes, gossip, mover }, opened.parts);
+  const upgrader = new FormatUpgrader({ clock, probe, ring, peers, changes, queries: mover.queries });
   const { databases, layouts, relocation } = layoutPartsOf(opened, { ring, peers, changes, leaders, router });
   leaders.recovery.fullDisk.estimateBytes = () => estimateReplicaBytes({ engine, ring, databases, leaders });
   const heat = new HeatBalancer({
@@ -47,14 +47,14 @@ function composeMember(opened: OpenedMember, options: JoinRingOptions): RingMemb
   });
   const sentinelMaster = new SentinelMaster({ clock, probe, ring, peers, router, slowMembers, bootId: start.bootId });
   serving.connect();
-  for (const driver of [mover, layouts]) driver.begin();
+  for (const driver of [upgrader, mover, layouts]) driver.begin();
   const leave = async (): Promise<void> => {
     for (const driver of [mover, layouts, relocation]) driver.close();
     await serving.handOver();
     heat.close();
     await serving.disconnect();
   };
-  return { ...serving.parts, mover, formatUpgraders, databases, layouts, relocation, heat, sentinelMaster, leave };
+  return { ...serving.parts, mover, databases, layouts, relocation, heat, sentinelMaster, leave };
 }
 
 function moverOf(

@@ -5,7 +5,6 @@ import type { HeatBalancer } from './balancing/heat-balancer.ts';
 import type { DatabaseSurvey } from './databases/database-survey.ts';
 import type { ShardingLayoutChangeDriver } from './layout/change-driver.ts';
 import type { CollectionPageRelocator } from './layout/collection-page-relocator.ts';
-import type { FormatUpgraders } from './formats/format-upgrader.ts';
 import type { ReplicaMover } from './moves/replica-mover.ts';
 import type { SentinelMaster } from './sentinel/sentinel-master.ts';
 
@@ -22,7 +21,6 @@ export interface JoinRingOptions extends RingOptions {
 }
 
 export interface RingMember extends RingParts {
-  readonly formatUpgraders: FormatUpgraders;
   readonly mover: ReplicaMover;
   readonly databases: DatabaseSurvey;
   readonly layouts: ShardingLayoutChangeDriver;

@@ -9,7 +9,7 @@ import {
 import type { Random } from '@torc/base/ports/random';
 import { protocolFeatures } from '@torc/base/protocol';
 import { PeerSilenceDetector } from '@torc/cluster/failure/detector';
-import { MIN_FORMAT_FOR_FEEDS, type Topology } from '@torc/cluster/topology/topology';
+import { NEWEST_FORMAT_NUMBER, type Topology } from '@torc/cluster/topology/topology';
 import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
 import type { NodeParts } from '@torc/node/node-parts';
 import type { RecordStore } from '@torc/node/store/record-store';
@@ -71,9 +71,6 @@ import { RingKeyChangeRelay } from './tracking/ring-key-change-relay.ts';
 import { TransactionHost } from './transactions/transaction-host.ts';
 import { TransactionRecordMerger } from './transactions/record-merger.ts';
 
-/** The newest version of the cluster's topology format that this node supports. */
-const FORMAT_NUMBER = MIN_FORMAT_FOR_FEEDS;
-
 export interface ComposedRing {
   readonly parts: RingParts;
   /** Takes over the node's background deletes, and connects to the peers. All peer handlers must exist by now. */
@@ -110,7 +107,7 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
   const { uses, levels, users, functions } = exchangesOf(opened, { ring, peers }, options);
   const scripts = new ScriptBroadcast({ clock, peers, ring });
   const reports = new PeerDashboardReports({ clock, peers });
-  const transactions = transactionsOf(opened, { peers, leaders, router });
+  const transactions = transactionsOf(opened, { ring, peers, leaders, router });
   const listings = listingsOf({ clock, node, ring, peers, leaders, router, stamps: local.stamps }, opened.random);
   const { pubsubRelay, keyChangeRelay, waitRelay } = relaysOf(opened, { ring, peers, leaders, router });
   let eviction: EvictionPeers | undefined;
@@ -313,13 +310,14 @@ function exchangesOf(
 
 function transactionsOf(
   { node, parts, start }: OpenedMember,
-  { peers, leaders, router }: Pick<RingParts, 'peers' | 'leaders' | 'router'>,
+  { ring, peers, leaders, router }: Pick<RingParts, 'ring' | 'peers' | 'leaders' | 'router'>,
 ): TransactionHost {
   return router.handleTransactions(
     ({ executor, run, destinationOf, pauseOf, runner }) =>
       new TransactionHost({
         node: parts,
         bootId: start.bootId,
+        ring,
         peers,
         executor,
         run,
@@ -373,7 +371,7 @@ function peerIdentity(
   if (users !== undefined) features.push(FEATURE_ACL_USERS);
   if (functions !== undefined) features.push(FEATURE_LUA_FUNCTIONS);
   if (hasReports === true) features.push(FEATURE_DASHBOARD_REPORTS);
-  return { clusterId: topology.clusterId, node: self?.id ?? '', boot, formatNumber: FORMAT_NUMBER, features };
+  return { clusterId: topology.clusterId, node: self?.id ?? '', boot, formatNumber: NEWEST_FORMAT_NUMBER, features };
 }
 
 function slowMembersOf(parts: NodeParts, { ring, peers }: MembershipParts, gossip: () => GossipHost): SlowMembers {
@@ -419,7 +417,7 @@ function gossipOf(
     pacer: parts.pacer,
     horizon,
     slowMembers,
-    formatNumber: FORMAT_NUMBER,
+    formatNumber: NEWEST_FORMAT_NUMBER,
     release,
   });
   const gossip: GossipHost = new GossipHost({

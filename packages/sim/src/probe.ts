@@ -9,11 +9,6 @@ import { PLANTED_BUGS, type PlantedBug, type TestInstrumentationProbe } from '@t
 import type { SimRandom } from './random.ts';
 
 export interface SimCoverageAndFaultProbeOptions {
-  /**
-   * Whether a ring agrees on the format for transactions unasked, as in production. Default: only when a command needs
-   * it, so that scripted scenarios and stored seeds meet that upgrade, and no other edit of the topology.
-   */
-  readonly upgradesUnasked?: boolean;
   readonly random: SimRandom;
   /**
    * Probability, from 0 to 1, that the probe's `cruel` method returns true. Production code calls that method to ask
@@ -48,10 +43,7 @@ export class SimCoverageAndFaultProbe implements TestInstrumentationProbe {
     this.counts = options.counts ?? new Map<string, number>();
     this.#random = options.random;
     this.#cruelty = options.cruelty;
-    this.#always = [
-      ...(options.always ?? []),
-      ...(options.upgradesUnasked === true ? [] : ['late-transactions-format']),
-    ];
+    this.#always = options.always ?? [];
     this.#planted = new Set(options.planted ?? []);
     for (const bug of this.#planted) {
       if (!PLANTED_BUGS.includes(bug)) throw new RangeError(`unknown planted bug: ${bug}`);

@@ -4,7 +4,7 @@
  * Without options it is the ring that users get: three members, sixteen unsharded databases, and the default limits and
  * timeouts. Only the files that the engine preallocates are smaller, because simulated disks are in memory.
  */
-import { PROTOCOL } from '@torc/base/protocol';
+import { MIN_PROTOCOL, PROTOCOL } from '@torc/base/protocol';
 import assert from 'node:assert/strict';
 import { asciiBytes } from '@torc/base/bytes';
 import type { Level } from '@torc/base/consistency-level';
@@ -44,7 +44,7 @@ export type Pipeline = (...commands: readonly string[]) => Promise<PlainReply[]>
 export interface SimRingOptions
   extends Partial<Omit<ClusterShape, 'classes' | 'buckets' | 'hasGrowthLabel'>>,
     Partial<Omit<ClusterShape['classes'][number], 'name'>>,
-    Partial<Pick<SimCoverageAndFaultProbeOptions, 'always' | 'cruelty' | 'planted' | 'upgradesUnasked'>>,
+    Partial<Pick<SimCoverageAndFaultProbeOptions, 'always' | 'cruelty' | 'planted'>>,
     Pick<ClusterWorldOptions, 'engineScale' | 'hintPolicy' | 'partitionsPerMember' | 'roomyShare' | 'spareAfterMs'>,
     Pick<SimServerSettings, 'clientScope' | 'keyScope' | 'multiOverSlots' | 'sentinelMinority'>,
     Pick<NonNullable<MemberOverrides['membership']>, 'hasReports' | 'leaderPlacement'>,
@@ -66,6 +66,8 @@ export interface SimRingOptions
   readonly engine?: SimMember['engineOptions'];
   /** Members that `start` leaves stopped. */
   readonly absent?: readonly string[];
+  /** Members that run the previous release at first. The ring then lacks this release's formats. */
+  readonly older?: readonly string[];
   /** The time that `start` allows for the first elections, once the members are connected. */
   readonly startupMs?: number;
 }
@@ -125,7 +127,6 @@ export class SimRing {
     this.random = random.fork('story');
     this.probe = new SimCoverageAndFaultProbe({
       cruelty: 0,
-      upgradesUnasked: options.isStressed !== true,
       ...options,
       random: random.fork('probe'),
     });
@@ -139,6 +140,7 @@ export class SimRing {
       reportViolation: (what) => assert.fail(what),
     });
     for (const member of this.world.members) member.engineOptions = { ...engine };
+    for (const id of options.older ?? []) this.sim(id).protocol = MIN_PROTOCOL;
   }
 
   static start(options: SimRingOptions = {}): Promise<SimRing> {
@@ -266,6 +268,7 @@ function topologyOf(options: SimRingOptions): Topology {
   return editTopology(
     buildInitialTopology({
       partitionBits: Math.log2(DEFAULT_PARTITION_COUNT),
+      formats: options.older && MIN_PROTOCOL,
       ...options,
       ...initialShardingLayouts(
         unsharded === undefined ? { replicas: { replicaCount, replicaCountByDc } } : { unsharded },

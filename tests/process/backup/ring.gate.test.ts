@@ -168,14 +168,9 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     await source.waitForFailover();
     using client = await RawRespClient.connect(survivor.port);
     process.kill(other.pid, 'SIGSTOP');
-    const opened = await Promise.all(
-      arrayOf(16, (index) => client.command('TORC.BACKUP', 'OPEN', '0', String(index * 2 ** 28))),
-    );
+    const reply = await client.command('TORC.BACKUP', 'SNAPSHOT');
     process.kill(other.pid, 'SIGCONT');
-    assert.deepEqual(
-      opened.filter((reply) => !(reply instanceof ErrorReply)),
-      [],
-    );
+    assert.match(reply instanceof ErrorReply ? reply.text : 'a snapshot', /^TRYAGAIN cannot take a snapshot/);
 
     await other.kill();
     await client.command('TORC.LEVEL', 'WRITE', 'sloppy');

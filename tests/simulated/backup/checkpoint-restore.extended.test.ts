@@ -106,7 +106,6 @@ test('after a restore, a key that is deleted only in the newest backup is delete
 });
 
 const FLUSHES_WITH_MARKS = {
-  allowsTransactions: true,
   engineScale: 512,
   limits: { ...DEFAULT_NODE_OPTIONS.limits, flushKeys: 10 },
 };

@@ -4,11 +4,11 @@ import { test } from 'node:test';
 import { type Pipeline, type PlainReply, SimRing } from '@torc/testkit/sim-ring';
 import { EXPORT_DAMAGED, EXPORT_KEY } from '@torc/wire/export-batch';
 
-/** Such a ring needs no joint snapshot. The tests with processes take one. */
-const BEFORE_TRANSACTIONS = { upgradesUnasked: false };
-
-async function open(ask: Pipeline, databases = '0'): Promise<string> {
-  const [reply] = await ask(`TORC.EXPORT OPEN 0 0 ${databases}`);
+/** Takes a joint snapshot, and opens the share of database 0. */
+async function open(ask: Pipeline, databases = '0', command = 'TORC.EXPORT'): Promise<string> {
+  const { shares } = JSON.parse(String(await ask(`${command} SNAPSHOT`)));
+  const { snapshot } = shares.find((share) => share.databases.includes(0));
+  const [reply] = await ask(`${command} SHARE 0 0 ${snapshot} ${databases}`);
   assert.ok(Array.isArray(reply), String(reply));
   return reply[0] as string;
 }
@@ -28,7 +28,7 @@ const namesIn = (items: PlainReply[][], kind: number = EXPORT_KEY): string[] =>
   items.flatMap((item) => (item[0] === kind ? [String(item[2])] : [])).sort();
 
 test('an export has the keys of its snapshot that its user may read, through any node', async () => {
-  const ring = await SimRing.start({ ...BEFORE_TRANSACTIONS, partitionBits: 1 });
+  const ring = await SimRing.start({ partitionBits: 1 });
   const admin = ring.pipeline('n1');
   for (const id of ['n1', 'n2', 'n3']) {
     await admin('FLUSHDB', 'MSET app:1 a log:1 b shared:1 c other d', 'SADD app:2 e');
@@ -42,17 +42,23 @@ test('an export has the keys of its snapshot that its user may read, through any
 });
 
 test('invalid arguments, and the snapshots of backups, are refused', async () => {
-  const ring = await SimRing.start({ ...BEFORE_TRANSACTIONS, partitionBits: 1 });
+  const ring = await SimRing.start({ partitionBits: 1 });
   const ask = ring.pipeline('n2');
-  for (const words of ['OPEN 0 0 zero', 'OPEN 0 0 0 EXPIRIES', 'OPEN 0 0 99', 'OPEN 99 0 0', 'PLAN SSL'])
+  for (const words of [
+    'SHARE 0 0 id zero',
+    'SHARE 0 0 id 0 EXPIRIES',
+    'SHARE 0 0 id 99',
+    'SHARE 99 0 id 0',
+    'PLAN SSL',
+  ])
     assert.match(String((await ask(`TORC.EXPORT ${words}`))[0]), /^-ERR /, words);
-  const [[backup]] = (await ask('TORC.BACKUP OPEN 0 0')) as [[string]];
+  const backup = await open(ask, '', 'TORC.BACKUP');
   const replies = await ask(`TORC.EXPORT READ 0 0 ${backup} 0`, `TORC.BACKUP ENTRIES 0 0 ${await open(ask)} 0`);
   for (const reply of replies) assert.match(String(reply), /^-TRYAGAIN/);
 });
 
 test('a damaged page or large value is reported for its key alone', async () => {
-  const ring = await SimRing.start({ ...BEFORE_TRANSACTIONS, nodes: 1, partitionBits: 0 });
+  const ring = await SimRing.start({ nodes: 1, partitionBits: 0 });
   const ask = ring.pipeline('n1');
   const noise = (length: number): string => Array.from({ length }, () => ring.random.uint32().toString(36)).join('');
   await ask(`SET large ${noise(8000)}`, 'SET small 1');

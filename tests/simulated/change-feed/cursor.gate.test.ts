@@ -96,14 +96,13 @@ test('a cursor from another history is refused, also after a page that lacks som
 });
 
 test('cursors keep version 1 until the last member of 0.6 is upgraded, and then continue', async () => {
-  const { ring, ask, read } = await start();
+  const { ring, ask, read } = await start({ older: ['n3'] });
   const restart = async (protocol: number): Promise<void> => {
     ring.sim('n3').crash('process');
     await ring.startNode('n3', protocol);
     await ring.world.pass(10_000);
   };
   const versionOf = (cursor: string): number | undefined => Buffer.from(cursor, 'base64url')[0];
-  await restart(6);
   const first = String(await ask('n1', 'TORC.FEED CURSOR PREFIX k'));
   await ask('n1', 'MSET k1 v k2 v');
   const mixed = await read('n2', `TORC.FEED READ ${first} PREFIX k`);

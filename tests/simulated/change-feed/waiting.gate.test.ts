@@ -266,13 +266,8 @@ test('a key that is written during the first read on a node is delayed by only o
 });
 
 test('a node polls for its readers while a member has release 0.6', async () => {
-  const feed = await (await LAYOUTS.unsharded()).start();
+  const feed = await (await onRing({ older: ['n2', 'n3'] })).start();
   const { ring } = feed;
-  for (const id of ['n2', 'n3']) {
-    ring.sim(id).crash('process');
-    await ring.startNode(id, 6);
-    await feed.pass(10_000);
-  }
   const arm = ['n2', 'n3'].map((id) => test.mock.method(ring.node(id).node.waiters, 'arm'));
   const reader = await feed.wait('n1');
   await feed.pass(1000);

@@ -77,7 +77,6 @@ test('an open scan returns every key although the partitions are split', async (
   const bitsByPage: number[] = [];
   const { keys } = await scanAll(cluster, ['a1', 'a2', 'a3', 'a4'], 7, async () => {
     if (bitsByPage.push(world.topology.partitionBits) > 1) return;
-    await world.settle(callMembershipApi(cluster.sim('a1'), (api) => api.allowChanges()));
     await world.until(() => world.topology.partitionBits === 3);
   });
   assert.deepEqual(bitsByPage.slice(0, 2), [1, 3]);

@@ -6,7 +6,6 @@ import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import { checkCollections } from '@torc/node/collector/check-collections';
 import { FlushedRecordCollector } from '@torc/node/collector/flushed-record-collector';
 import { DatabaseApi } from '@torc/control/layout/database-api';
-import { FormatUpgrader } from '@torc/control/formats/format-upgrader';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { ABSENT_RECORD_VERSION_DOT } from '@torc/storage/absent-record';
 import { FORMAT_VERSION_OF_RELEASE_0_4 } from '@torc/storage/commit-log/frame';
@@ -78,7 +77,7 @@ function storedValues(world: ClusterWorld, db: number): number {
 
 for (const [layout, db] of Object.entries({ sharded: SHARDED, unsharded: UNSHARDED })) {
   test(`${layout}: replicas that missed a flush, or lost their disk, get its marks`, async (t) => {
-    const ring = await SimRing.start({ ...OPTIONS, allowsTransactions: true, always: ['small-ranges-go-as-tables'] });
+    const ring = await SimRing.start({ ...OPTIONS, always: ['small-ranges-go-as-tables'] });
     const { world } = ring;
     const [n1, n2, n3] = world.members as [SimMember, SimMember, SimMember];
     const resume = pauseCollectors(t, world);
@@ -103,7 +102,7 @@ for (const [layout, db] of Object.entries({ sharded: SHARDED, unsharded: UNSHARD
 
   // Otherwise the returning replica would have to delete all its keys in one turn, for a page that has no records.
   test(`${layout}: freed keys leave tombstones only while a replica is down`, async () => {
-    const ring = await SimRing.start({ ...OPTIONS, allowsTransactions: true });
+    const ring = await SimRing.start(OPTIONS);
     const { world } = ring;
     const [n1, n2, n3] = world.members as [SimMember, SimMember, SimMember];
     const flushAndFree = async (): Promise<void> => {
@@ -127,7 +126,7 @@ for (const [layout, db] of Object.entries({ sharded: SHARDED, unsharded: UNSHARD
   });
 
   test(`${layout}: a flush resets the tracking clients of every member`, async () => {
-    const ring = await SimRing.start({ ...OPTIONS, allowsTransactions: true });
+    const ring = await SimRing.start(OPTIONS);
     const { world } = ring;
     await fill(world, db);
     const pushes = world.members.map((): unknown[] => []);
@@ -176,18 +175,13 @@ for (const [layout, db] of Object.entries({ sharded: SHARDED, unsharded: UNSHARD
     }
   });
 
-  test(`${layout}: no marks are written for few keys, or while a member may run an older release`, async () => {
-    const ring = await SimRing.start({ ...OPTIONS, absent: ['n3'] });
-    const { world } = ring;
+  test(`${layout}: marks are written for many keys, and not for few`, async () => {
+    const { world } = await SimRing.start(OPTIONS);
     const [n1] = world.members as [SimMember];
     const hasMarks = (): boolean[] =>
       world.members.map(({ running }) => running.node.engine.formatVersion === FORMAT_VERSION_OF_RELEASE_0_4);
-    await fill(world, db);
-    assert.deepEqual(await runPipeline(world, n1, db, 'FLUSHDB', 'DBSIZE'), ['OK', '0']);
-    await ring.startNode('n3');
-    await world.pass(3000);
     assert.deepEqual(await runPipeline(world, n1, db, 'SET k1 v', 'FLUSHALL', 'DBSIZE'), ['OK', 'OK', '0']);
-    assert.deepEqual([...hasMarks(), !n1.running.node.pendingFormats.transactions], [false, false, false, false]);
+    assert.deepEqual(hasMarks(), [false, false, false]);
     await fill(world, db);
     const replies = await runPipeline(world, n1, db, 'TORC.LEVEL WRITE all', 'FLUSHDB', 'DBSIZE');
     assert.deepEqual(replies.slice(1), ['OK', '0']);
@@ -196,64 +190,14 @@ for (const [layout, db] of Object.entries({ sharded: SHARDED, unsharded: UNSHARD
 }
 
 /** Starts a ring whose unsharded database is large. `leader` leads that database. */
-async function startFilled(options: SimRingOptions = {}): Promise<{ ring: SimRing; leader: SimMember }> {
-  const ring = await SimRing.start({ ...OPTIONS, ...options });
+async function startFilled(): Promise<{ ring: SimRing; leader: SimMember }> {
+  const ring = await SimRing.start(OPTIONS);
   await fill(ring.world, UNSHARDED);
   return { ring, leader: ring.sim(ring.leader('k1', UNSHARDED) ?? '') };
 }
 
-/** Delays all format upgrades until the returned function is called. */
-function delayUpgrades(t: TestContext): () => void {
-  let resume = (): void => {};
-  const resumed = new Promise<void>((resolve) => (resume = resolve));
-  const attempt = t.mock.method(FormatUpgrader.prototype, 'attempt', async function (this: FormatUpgrader) {
-    await resumed;
-    attempt.mock.restore();
-    await this.attempt();
-  });
-  return resume;
-}
-
-test('commands continue while the first flush waits for the format upgrade, but not during a second one', async (t) => {
-  const { ring, leader } = await startFilled();
-  const { world } = ring;
-  const resume = delayUpgrades(t);
-  const first = send(leader, UNSHARDED, ['FLUSHDB']);
-  await world.pass(20);
-  assert.deepEqual(await runPipeline(world, leader, UNSHARDED, 'GET k1', 'SET k2 new', 'DBSIZE'), ['old', 'OK', '101']);
-  const second = send(leader, UNSHARDED, ['FLUSHDB']);
-  await world.pass(20);
-  const writer = send(leader, UNSHARDED, ['SET k1 new']);
-  await world.pass(20);
-  const replies = (): string[] => [first, second, writer].flatMap(({ received }) => received.slice(1).map(textOf));
-  assert.deepEqual(replies(), []);
-  resume();
-  await world.until(() => replies().length === 3);
-  assert.deepEqual(replies(), ['OK', 'OK', 'OK']);
-  assert.ok(ring.probe.counts.has('flush: marks written'));
-  await expectOneKey(world, UNSHARDED);
-});
-
-test('a flush deletes nothing if its node stops leading during the format upgrade, even if it leads again', async (t) => {
-  const { ring, leader } = await startFilled();
-  const { world } = ring;
-  const { node, router } = leader.running;
-  const resume = delayUpgrades(t);
-  const flush = node.flushDatabases([UNSHARDED], router.partitionAt(UNSHARDED, 0));
-  const cut = ring.cutOff(leader.id);
-  const other = world.members.find((member) => member !== leader) as SimMember;
-  await world.pass(5000);
-  assert.deepEqual(await runPipeline(world, other, UNSHARDED, 'INCR counter'), ['1']);
-  cut.heal();
-  await world.pass(5000);
-  await world.until(() => ring.leader('k1', UNSHARDED) === leader.id, { stepMs: 200 });
-  resume();
-  assert.equal(await world.settle(flush), false);
-  assert.deepEqual(await runPipeline(world, leader, UNSHARDED, 'DBSIZE'), ['102']);
-});
-
 test('no record is freed while the reply waits for the commit of the marks', async () => {
-  const { ring, leader } = await startFilled({ allowsTransactions: true });
+  const { ring, leader } = await startFilled();
   const { world } = ring;
   const { engine } = leader.running.node;
   const client = send(leader, UNSHARDED, ['FLUSHDB']);

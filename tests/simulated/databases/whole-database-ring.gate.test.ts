@@ -1,6 +1,7 @@
 /** Commands on all keys of an unsharded database, on a ring. */
 import assert from 'node:assert/strict';
-import { test } from 'node:test';
+import { test, type TestContext } from 'node:test';
+import { FlushMarkWriter } from '@torc/node/store/flush-mark-writer';
 import { SimRing } from '@torc/testkit/sim-ring';
 import type { ClusterWorld } from '@torc/sim/cluster/cluster-world';
 import type { SimMember } from '@torc/sim/cluster/sim-member';
@@ -10,13 +11,12 @@ const CLEAR_PREFIX = "for _, key in ipairs(redis.call('KEYS', ARGV[1])) do redis
 
 const KEY_COUNT = 6000;
 
-/** The ring does not allow flush marks, so a flush takes several batches. */
-async function filled(): Promise<{ world: ClusterWorld; leader: SimMember; follower: SimMember }> {
+/** The ring writes no flush marks, as if it had too many partitions, so a flush takes several batches. */
+async function filled(t: TestContext): Promise<{ world: ClusterWorld; leader: SimMember; follower: SimMember }> {
   // The engines must hold the tombstones of all keys without refusing writes.
   const engine = { memtableBytes: 2 ** 20, memoryBytes: 2 ** 23, logBytes: 2 ** 22 };
   const { world } = await SimRing.start({ ...BOTH_LAYOUTS, engine });
-  for (const { running } of world.members)
-    Object.assign(running.node.pendingFormats.transactions ?? {}, { attemptIfPossible: () => undefined });
+  t.mock.getter(FlushMarkWriter.prototype, 'isAllowed', () => false);
   const [any] = world.members as [SimMember];
   for (let first = 0; first < KEY_COUNT; first += 500) {
     await runPipeline(
@@ -70,22 +70,22 @@ test('a script in an unsharded database may use keys of any slot, also in anothe
   for (const db of [UNSHARDED, SHARDED]) assert.deepEqual(await runPipeline(world, n1, db, 'EXISTS c d'), ['2']);
 });
 
-test("KEYS in a forwarded transaction returns only the keys that the user's ACL allows", async () => {
-  const { world, follower } = await filled();
+test("KEYS in a forwarded transaction returns only the keys that the user's ACL allows", async (t) => {
+  const { world, follower } = await filled(t);
   const login = ['ACL SETUSER few on nopass +@all ~k7', 'AUTH few x'];
   const replies = await runPipeline(world, follower, UNSHARDED, ...login, 'MULTI', 'KEYS *', 'RANDOMKEY', 'EXEC');
   assert.equal(replies.at(-1), '[[k7] k7]');
 });
 
 test('DBSIZE in an unsharded database does not scan the keys', async (t) => {
-  const { world, follower } = await filled();
+  const { world, follower } = await filled(t);
   const scan = t.mock.method(follower.running.scans, 'page');
   assert.deepEqual(await runPipeline(world, follower, UNSHARDED, 'DBSIZE'), [String(KEY_COUNT)]);
   assert.equal(scan.mock.callCount(), 0);
 });
 
-test('readers see all keys or none during FLUSHDB', async () => {
-  const { world, leader, follower } = await filled();
+test('readers see all keys or none during FLUSHDB', async (t) => {
+  const { world, leader, follower } = await filled(t);
   const flusher = send(follower, UNSHARDED, ['FLUSHDB']);
   assert.ok(await world.scheduler.runUntil(() => storedBy(leader) < KEY_COUNT, 5000));
   assert.ok(storedBy(leader) > KEY_COUNT / 2);
@@ -100,8 +100,8 @@ test('readers see all keys or none during FLUSHDB', async () => {
   );
 });
 
-test('the next leader finishes a FLUSHDB whose leader has crashed', async () => {
-  const { world, leader, follower } = await filled();
+test('the next leader finishes a FLUSHDB whose leader has crashed', async (t) => {
+  const { world, leader, follower } = await filled(t);
   const flusher = send(follower, UNSHARDED, ['FLUSHDB', 'DBSIZE']);
   assert.ok(await world.scheduler.runUntil(() => storedBy(leader) < KEY_COUNT, 5000));
   leader.crash('process');
@@ -117,8 +117,8 @@ test('DBSIZE fails with BUSY while a long script is running in the same database
   assert.match((await runPipeline(world, n2, UNSHARDED, 'DBSIZE')).join(), /^BUSY/);
 });
 
-test('a FLUSHDB whose reply is lost with its leader does not delete later writes', async () => {
-  const { world, leader, follower } = await filled();
+test('a FLUSHDB whose reply is lost with its leader does not delete later writes', async (t) => {
+  const { world, leader, follower } = await filled(t);
   const third = world.members.find((one) => one !== leader && one !== follower) as SimMember;
   const flusher = send(follower, UNSHARDED, ['FLUSHDB']);
   assert.ok(await world.scheduler.runUntil(() => storedBy(leader) < KEY_COUNT, 5000));

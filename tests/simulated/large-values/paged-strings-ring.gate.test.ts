@@ -14,7 +14,7 @@ function fill(key: string, length: number): string {
 }
 
 async function start(options: SimRingOptions = {}) {
-  const ring = await SimRing.start({ startupMs: 10_000, upgradesUnasked: false, ...options });
+  const ring = await SimRing.start({ startupMs: 10_000, ...options });
   const leader = ring.leader('k') as string;
   const follower = MEMBERS.find((id) => id !== leader) as string;
   const ask = ring.pipeline(follower);
@@ -80,7 +80,7 @@ test('zeros are not stored, and the pages of a replaced string are freed', async
   const grown = (): number[] => logBytes().map((bytes, at) => bytes - (before[at] as number));
   assert.deepEqual(await ask('SETRANGE k 16777215 x'), [16 * MIB]);
   // Measure the write alone: the leader logs its commit position soon afterwards.
-  await ring.world.until(() => Math.min(...grown()) > 0);
+  await ring.world.until(() => Math.min(...grown()) > 0, { stepMs: 1 });
   const bytes = Math.max(...grown());
   assert.ok(bytes < 600, `${bytes} bytes`);
   assert.match(String(await ask('APPEND k y')), /value too long/);
@@ -105,59 +105,12 @@ test('a script or transaction counts the final changes of a key once', async () 
   }
 });
 
-test('short strings, and a string that is set together with its expiry, raise no format', async () => {
-  const { ring, leader, ask } = await start();
+test('short strings, and a string that is set together with its expiry, stay whole', async () => {
+  const { ring, leader, ask, count } = await start();
   await ask('SETBIT bits 200000 1', 'EXPIRE bits 100', 'MULTI', fill('k', 100_000), 'EXPIRE k 100', 'EXEC');
-  const formats = (): number[] => [ring.world.topology.formatNumber, ring.node(leader).node.engine.formatVersion];
-  assert.ok((formats()[0] as number) < 8 && (formats()[1] as number) < 4);
-  await ask('APPEND k y');
-  assert.deepEqual(formats(), [8, 4]);
-});
-
-test('strings stay whole until the release of the last member is known', async () => {
-  const { ring, count } = await start({ absent: ['n3'] });
-  const ask = ring.pipeline('n1');
-  assert.deepEqual(await ask('SETRANGE k 99999 a', 'APPEND k b'), [100_000, 100_001]);
-  await ring.world.pass(5000);
-  assert.deepEqual(await ask('APPEND k c', 'EXPIRE k 1000'), [100_002, 1]);
   assert.equal(count('string: moved into pages'), 0);
-  await ring.startNode('n3');
-  await ring.world.pass(5000);
-  assert.deepEqual(await ask('APPEND k d', 'GETRANGE k -5 -1'), [100_003, '\0abcd']);
-  assert.equal(count('string: moved into pages'), 1);
-  await ring.world.pass(100);
-  assert.equal(ring.node('n3').node.engine.formatVersion, 4);
-});
-
-test('a command does not wait long for a ring that cannot agree on the new format', async () => {
-  const ring = await SimRing.start({ nodes: 5, startupMs: 10_000, upgradesUnasked: false });
-  const leader = ring.leader('k') as string;
-  const follower = ring.replicas('k').find((id) => id !== leader) as string;
-  const ask = ring.pipeline(follower);
-  await ask(fill('k', 100_000));
-  ring.cutOff(leader, follower);
-  const beganMs = ring.world.scheduler.nowMs();
-  assert.deepEqual(await ask('EXPIRE k 1000', 'APPEND k y', 'PERSIST k'), [1, 100_001, 1]);
-  const tookMs = ring.world.scheduler.nowMs() - beganMs;
-  assert.ok(tookMs < 300, `${tookMs} ms`);
-});
-
-test('many commands wait longer for the new format than one, because each would rewrite the string', async () => {
-  for (const [clientCount, [minMs, maxMs]] of [
-    [1, [200, 300]],
-    [100, [600, 900]],
-  ] as const) {
-    const ring = await SimRing.start({ nodes: 5, startupMs: 10_000, upgradesUnasked: false });
-    const leader = ring.leader('k') as string;
-    await ring.pipeline(leader)(fill('k', 100_000));
-    ring.cutOff(leader, ring.replicas('k').find((id) => id !== leader) as string);
-    const beganMs = ring.world.scheduler.nowMs();
-    const timesMs: number[] = [];
-    const onReply = () => timesMs.push(ring.world.scheduler.nowMs() - beganMs);
-    for (let n = 0; n < clientCount; n += 1) ring.openSocket(leader, onReply).receive(Buffer.from('APPEND k y\r\n'));
-    await ring.world.until(() => timesMs.length === clientCount, { stepMs: 100 });
-    assert.ok(Math.min(...timesMs) >= minMs && Math.max(...timesMs) <= maxMs, timesMs.join());
-  }
+  await ask('APPEND k y');
+  assert.deepEqual([count('string: moved into pages'), ring.node(leader).node.engine.formatVersion], [1, 4]);
 });
 
 test('without a leader, a paged string is read from cold pages, and SET replaces it', async () => {

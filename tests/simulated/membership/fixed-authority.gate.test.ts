@@ -26,7 +26,7 @@ async function ringWithAuthority(
   nodes = 3,
 ): Promise<{ cluster: SimRing; allowHandOver: () => void }> {
   const { mock } = t.mock.method(TopologyEditor.prototype, 'round', () => {});
-  const cluster = await startRing(seed, { hasFixedAuthority: true, nodes, replicaCount: nodes });
+  const cluster = await startRing(seed, { formats: 'oldest', nodes, replicaCount: nodes });
   return { cluster, allowHandOver: () => mock.restore() };
 }
 

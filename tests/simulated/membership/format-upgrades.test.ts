@@ -1,72 +1,79 @@
-/** A row that is added to the table of format upgrades, and that members of the previous release do not support. */
+/** A ring takes the newest formats that its members can read, unasked and in one change of its topology. */
 import assert from 'node:assert/strict';
-import { type TestContext, test } from 'node:test';
+import { test } from 'node:test';
 import { MIN_PROTOCOL, PROTOCOL } from '@torc/base/protocol';
-import { withTargetPlacement } from '@torc/cluster/placement/target-placement';
-import { FORMAT_UPGRADES, type FormatName, type FormatUpgrade } from '@torc/cluster/format-upgrades';
-import { labelOf, withLabel } from '@torc/cluster/topology/labels';
+import { hasFormats } from '@torc/cluster/format-upgrades';
+import { callMembershipApi } from '@torc/sim/cluster/operator';
+import { runRollingUpgradeWorkload } from '@torc/sim/workloads/rolling-upgrade';
 import { SimRing } from '@torc/testkit/sim-ring';
 
-const NAME = 'example' as FormatName;
+/** A ring with the format number 5, in which a default ring starts. */
+const OUTDATED = { formats: 'voting', partitionBits: 1, partitionsPerMember: 0 } as const;
 
-function addRow(t: TestContext, when: FormatUpgrade['when']): FormatUpgrade {
-  const row: FormatUpgrade = {
-    minProtocol: PROTOCOL,
-    isIn: (topology) => labelOf(topology, NAME) !== undefined,
-    addTo: (topology) => withLabel(withTargetPlacement(topology), NAME, 'yes'),
-    when,
-  };
-  Object.assign(FORMAT_UPGRADES, { [NAME]: row });
-  t.after(() => Reflect.deleteProperty(FORMAT_UPGRADES, NAME));
-  return row;
+const SLOPPY = 'TORC.DB LEVELS 0 READ sloppy';
+const ACROSS_DATABASES = 'COPY string copy DB 1';
+
+function agreedProtocol({ world }: SimRing): number | undefined {
+  return [PROTOCOL, MIN_PROTOCOL].find((protocol) => hasFormats(world.topology, protocol));
 }
 
-async function restart(ring: SimRing, id: string, protocol?: number): Promise<void> {
-  await ring.stopNode(id);
-  await ring.startNode(id, protocol);
+test("this release's formats wait for an older member, even one that is down, and then lock it out", async () => {
+  assert.deepEqual(await runRollingUpgradeWorkload(1, []), []);
+});
+
+test('a ring whose members all have this release takes all formats in one change', async () => {
+  const ring = await SimRing.start(OUTDATED);
+  assert.equal(agreedProtocol(ring), PROTOCOL);
+  assert.deepEqual(
+    ring.world.topology.history?.map(({ text }) => text),
+    ['format number 9; levels-version: 2'],
+  );
+});
+
+test('commands that come before the upgrade of a new ring wait for it', async () => {
+  for (const [command, reply] of [
+    ['TORC.FEED START', /^OK$/],
+    [SLOPPY, /sloppy/],
+    [ACROSS_DATABASES, /^0$/],
+  ] as const) {
+    const ring = new SimRing(OUTDATED);
+    await ring.world.settle(Promise.all(ring.world.members.map((member) => member.start())));
+    await ring.world.pass(50);
+    assert.equal(agreedProtocol(ring), undefined);
+    assert.match(String(await ring.pipeline('n2')(command)), reply);
+  }
+});
+
+test('a founder that has never started delays no format of the previous release, and joins later', async () => {
+  const ring = await SimRing.start({ ...OUTDATED, absent: ['n3'] });
+  assert.equal(agreedProtocol(ring), MIN_PROTOCOL);
+  assert.deepEqual(await ring.pipeline('n1')('SET string a', ACROSS_DATABASES, 'TORC.FEED START'), ['OK', 1, 'OK']);
+  await ring.startNode('n3');
   await ring.world.pass(3000);
-}
+  assert.equal(agreedProtocol(ring), PROTOCOL);
+  assert.deepEqual(await ring.pipeline('n3')('SELECT 1', 'GET copy'), ['OK', 'a']);
+});
 
-for (const [name, when] of [
-  ['on first use', 'first-use'],
-  ['on a condition', () => true],
-] as const) {
-  test(`an upgrade ${name} waits for an older member, even one that is down`, async (t) => {
-    const row = addRow(t, when);
-    const ring = await SimRing.start({ absent: ['n3'] });
-    const { world } = ring;
-    const obstacle = async (): Promise<string> => {
-      const { pendingFormats } = ring.node('n1').node;
-      if (when === 'first-use') await world.settle(pendingFormats[NAME]?.attempt() ?? Promise.resolve());
-      await world.pass(3000);
-      assert.equal(row.isIn(world.topology), pendingFormats[NAME] === undefined);
-      return pendingFormats[NAME]?.obstacle ?? 'none';
-    };
-    assert.match(await obstacle(), /n3 is unreachable and may run an older release/);
-    await ring.startNode('n3', MIN_PROTOCOL);
-    await world.pass(3000);
-    assert.match(await obstacle(), /n3 runs an older release/);
-    assert.ok(ring.node('n1').peers.isConnected(ring.sim('n3').actor));
-    await ring.stopNode('n3');
-    assert.match(await obstacle(), /n3 runs an older release/);
-    await restart(ring, 'n1');
-    assert.match(await obstacle(), /n3 is unreachable and may run an older release/);
-    await ring.startNode('n3');
-    await world.pass(3000);
-    assert.equal(row.isIn(world.topology), when !== 'first-use');
-    assert.equal(await obstacle(), 'none');
-    await restart(ring, 'n3', MIN_PROTOCOL);
-    assert.deepEqual([...ring.node('n1').peers.incompatible], [[ring.sim('n3').actor, MIN_PROTOCOL]]);
-  });
-}
+test('a member that is too old to be a peer delays all formats, and the commands that need them name it', async () => {
+  const ring = new SimRing(OUTDATED);
+  ring.sim('n3').protocol = MIN_PROTOCOL - 1;
+  await ring.start();
+  assert.equal(agreedProtocol(ring), undefined);
+  const ask = ring.pipeline('n1');
+  assert.deepEqual(await ask('SET string a', 'RPUSH list a'), ['OK', 1]);
+  for (const command of ['TORC.FEED START', SLOPPY, ACROSS_DATABASES])
+    assert.match(String(await ask(command)), /member n3 runs an older release/, command);
+  const refusal = await ring.world.settle(callMembershipApi(ring.sim('n1'), (api) => api.setLabel('name', 'value')));
+  assert.match(refusal?.message ?? '', /member n3 runs an older release/);
+});
 
-test('an upgrade waits for its condition, but not for a member that was seen before it went down', async (t) => {
-  let isDue = false;
-  const row = addRow(t, () => isDue);
-  const ring = await SimRing.start();
-  assert.equal(row.isIn(ring.world.topology), false);
-  await ring.stopNode('n3');
-  isDue = true;
-  await ring.world.pass(5000);
-  assert.equal(row.isIn(ring.world.topology), true);
+test('a ring with a fixed authority stores collections before all its members have started', async () => {
+  const ring = await SimRing.start({ ...OUTDATED, formats: 'oldest', unsharded: [], absent: ['n3'] });
+  const ask = ring.pipeline('n1');
+  assert.deepEqual(await ask('RPUSH list a'), [1]);
+  assert.match(String(await ask('TORC.FEED START')), /n3 is unreachable, and the ring's first upgrade needs every/);
+  await ring.startNode('n3');
+  await ring.world.pass(3000);
+  assert.equal(agreedProtocol(ring), PROTOCOL);
+  assert.deepEqual(await ring.pipeline('n3')('LRANGE list 0 -1'), [['a']]);
 });

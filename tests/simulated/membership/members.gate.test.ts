@@ -65,7 +65,7 @@ function votersOf({ world: { topology } }: SimRing): string {
 }
 
 test('a ring grows from one node to five and shrinks back to one without losing an increment', async () => {
-  const cluster = await ringOf(1, { hasFixedAuthority: true });
+  const cluster = await ringOf(1, { formats: 'oldest' });
   const { world } = cluster;
   const counter = { isRunning: true, applied: 0, unsure: 0 };
   const counting = (async (): Promise<void> => {
@@ -281,16 +281,4 @@ test('an unsharded database goes from 3 replicas to 1 to 5, and spares then repl
   assert.equal(cluster.replicas('n').length, 5);
   await cluster.world.pass(2000);
   for (const key of KEYS) assert.deepEqual(valuesOf(await cluster.read('a7', key, 'all')), [key]);
-});
-
-test('the replication factor cannot change while a member may run an older release', async () => {
-  const cluster = await ringOf(3);
-  const refusal = async (): Promise<string> => {
-    await cluster.world.pass(3000);
-    return JSON.stringify(await at(cluster, 'a1', (growth) => growth.apply(replicasOf(2))));
-  };
-  await apply(cluster, 'a1', { kind: 'rebalance' });
-  for (const id of ['a3', 'a1']) await cluster.stopNode(id);
-  await cluster.startNode('a1');
-  assert.match(await refusal(), /a3 is unreachable and may run an older release/);
 });

@@ -83,7 +83,7 @@ test('a topology change that a majority accepted survives a crash of its propose
   );
   assert.equal(await reweigh(cluster, 'a2', 8), true);
   const texts = cluster.node('a2').ring.topology.history?.map(({ by, text }) => `${by}: ${text}`);
-  assert.deepEqual(texts, ['a1: format number 3', 'a1: a1 has weight 7', 'a2: a1 has weight 8']);
+  assert.deepEqual(texts, ['a1: a1 has weight 7', 'a2: a1 has weight 8']);
 });
 
 test('a sole topology voter that lost its disk jumps to a much higher epoch, so that none is reused', async () => {
@@ -95,7 +95,7 @@ test('a sole topology voter that lost its disk jumps to a much higher epoch, so 
   await start(cluster, 'a2');
   await cluster.world.until(() => isCaughtUp(cluster));
   assert.ok(cluster.node('a2').ring.epoch > epoch + EPOCHS_SKIPPED_AFTER_MAJORITY_LOSS);
-  assert.match(cluster.node('a2').ring.topology.history?.[1]?.text ?? '', /^most voters lost their disks; a1 rebuilds/);
+  assert.match(cluster.node('a2').ring.topology.history?.[0]?.text ?? '', /^most voters lost their disks; a1 rebuilds/);
   await assertAllKeysRead(cluster, 'a1', 'a');
 });
 

@@ -19,7 +19,7 @@ async function totalUs(send: Pipeline, name: string): Promise<number> {
 }
 
 test('a ring logs slow work, but not waits', async (t) => {
-  const ring = await SimRing.start({ ...ONE_PARTITION, allowsTransactions: true, hasFixedLatency: true });
+  const ring = await SimRing.start({ ...ONE_PARTITION, hasFixedLatency: true });
   const leader = ring.leader('k') ?? assert.fail();
   const [atLeader, elsewhere] = [ring.pipeline(leader), ring.pipeline(leader === 'n1' ? 'n2' : 'n1')];
   for (const send of [atLeader, elsewhere]) await send('CONFIG SET slowlog-log-slower-than 1000');

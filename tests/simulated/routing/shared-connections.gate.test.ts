@@ -42,7 +42,7 @@ test('members that dial each other at once keep one connection, whatever the del
 
 test('the members join the connections of a restarted one, also of the previous release', async (t) => {
   const connections = watchConnections(t);
-  const ring = await SimRing.start(OPTIONS);
+  const ring = await SimRing.start({ ...OPTIONS, older: ['n2'] });
   for (const protocol of [MIN_PROTOCOL, PROTOCOL]) {
     await ring.stopNode('n2');
     await ring.world.pass(1000);

@@ -67,13 +67,12 @@ test("a node's flags also apply to a database with siblings", async () => {
 });
 
 test('a database gets the level sloppy only when no member runs 0.6, which is refused from then on', async () => {
-  const ring = await startRing({});
+  const ring = await startRing({ older: ['n3'] });
   const restart = async (protocol: number): Promise<void> => {
     await ring.stopNode('n3');
     await ring.startNode('n3', protocol);
     await ring.world.pass(FAILOVER_MS);
   };
-  await restart(6);
   assert.match(await setLevels(ring, '1 WRITE sloppy'), /^-REFUSED unavailable: .*n3 runs an older release/);
   await expectReplies(ring.pipeline('n1'), ['SELECT 1; TORC.LEVEL', 'read quorum write quorum']);
   await restart(PROTOCOL);

@@ -45,7 +45,7 @@ for (const [query, isOpen] of [
 }
 
 test('commands in progress are answered, and those behind them are neither run nor rejected', async () => {
-  const ring = await startRing('SENTINEL masters', { allowsTransactions: true });
+  const ring = await startRing('SENTINEL masters');
   const blocked = connect(ring, 'n1', 'BLPOP list 0', 'INCR count');
   ring.sim('n3').crash('process');
   const waiting = connect(ring, 'n1', 'SET key 1', 'WAIT 2 0', 'INCR count');

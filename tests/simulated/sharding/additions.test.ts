@@ -1,13 +1,11 @@
 /** An addition of nodes changes the layout of a database only if it is told to. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { PROTOCOL } from '@torc/base/protocol';
 import { shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
 import { GROWTH_LABEL } from '@torc/cluster/layout/growth-label';
 import { withShardingLayoutChangeRequests } from '@torc/cluster/layout/steps';
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { parseReplicationFactor } from '@torc/cluster/topology/replication-factor';
-import { allowsTransactions } from '@torc/cluster/transactions/topology-format';
 import { DatabaseApi } from '@torc/control/layout/database-api';
 import { MembershipApi } from '@torc/control/moves/membership-api';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
@@ -62,7 +60,6 @@ test('an addition shards the databases that it names, before any replica moves',
   assert.deepEqual([shards, staysUnsharded], [[0, 1], undefined]);
   assert.match(warnings.join(), /would be slower .* RENAME/);
   await world.settle(api.apply(addition('n4'), { shards: [0, 1] }));
-  assert.ok(allowsTransactions(world.topology));
   await world.until(() => unshardedDatabases(world.topology).length === 0);
   const placements = world.topology.classes.flatMap((placed) => placed.placements);
   assert.ok(placements.every(({ replicas }) => replicas.every(({ actor }) => actor !== 4)));
@@ -153,10 +150,7 @@ test('a request that growth made under release 0.6 waits for an operator, and de
 });
 
 test('with a member of the previous release, an addition that would shard is refused', async () => {
-  const { ring, world, api } = await startRing();
-  await ring.stopNode('n3');
-  await ring.startNode('n3', PROTOCOL - 1);
-  await world.pass(1000);
+  const { world, api } = await startRing({ older: ['n3'] });
   const outcome = await world.settle(api.apply(addition('n4'), { shards: [0] }));
   assert.match(JSON.stringify(outcome), /earlier release: upgrade them, or run torc db shard 0/);
 });

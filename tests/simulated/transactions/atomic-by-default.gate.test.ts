@@ -89,7 +89,7 @@ test("a ring's first bulk calls succeed while any one member fails", async () =>
     ['n2', 'n3'],
     ['n3', 'n1'],
   ] as const) {
-    const ring = await SimRing.start({ ...SHARDED, upgradesUnasked: false });
+    const ring = await SimRing.start(SHARDED);
     const pipeline = ring.pipeline(entry);
     ring.cutOff(failed);
     const replies: PlainReply[] = [];

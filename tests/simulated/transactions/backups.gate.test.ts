@@ -2,12 +2,9 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { BACKUP_IDLE_TIMEOUT_MS, MAX_JOINT_SNAPSHOTS } from '@torc/ring/backup/held-snapshots';
-import { mayHaveRunTransactions } from '@torc/ring/backup/transaction-traces';
-import { Partitions } from '@torc/ring/replication/partitions';
 import { transactionBucketOf } from '@torc/storage/key';
 import { TransactionRing } from '@torc/sim/workloads/transaction-ring';
 import { incrementAll, runTransactionScenario } from '@torc/sim/workloads/transaction-scenarios';
-import { SimRing } from '@torc/testkit/sim-ring';
 
 const SNAPSHOT = 'TORC.BACKUP SNAPSHOT';
 
@@ -27,26 +24,9 @@ test('a key in doubt fails a joint snapshot with its cause, and leaves no partit
   assert.equal((await ring.begin(ring.bystander, ...incrementAll(x, z))).text, '2 1');
 });
 
-test('a single partition gets no snapshot, even if its leader does not know the new format yet', async () => {
+test('a single partition gets no snapshot, but the error on which a client of release 0.6 starts again', async () => {
   const ring = await new TransactionRing(1, []).start();
-  const { x, y } = ring.keys;
   assert.match(await ring.ask(ring.bystander, 'TORC.BACKUP OPEN 0 0'), /ERR this ring runs commands across slots/);
-  const outdated = new Partitions({ ...ring.world.topology, formatNumber: 7 });
-  const { engine } = ring.leaderOf(y).running.node;
-  const hasTraces = (): boolean =>
-    [...outdated.all()].some(({ partition }) => mayHaveRunTransactions(engine, outdated, partition));
-  assert.equal(hasTraces(), false);
-  assert.equal(await ring.ask(ring.bystander, ...incrementAll(x, y)), '1 1');
-  assert.equal(hasTraces(), true);
-});
-
-test('a backup that began before the format number rose gets the error on which the client starts again', async () => {
-  const ring = await SimRing.start({ startupMs: 10_000, upgradesUnasked: false });
-  const client = ring.pipeline('n2');
-  assert.match(String(await client('TORC.BACKUP MARK 1', 'TORC.BACKUP OPEN 0 0')), /^OK,[\da-f-]{36}/);
-  await client('SETBIT bits 400000 1');
-  await ring.world.pass(1000);
-  assert.deepEqual(await client('TORC.BACKUP OPEN 0 0'), ['-ERR this ring runs commands across slots']);
 });
 
 test('the snapshots of backups that have died are limited in number, and expire', async () => {

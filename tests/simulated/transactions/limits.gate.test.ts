@@ -41,15 +41,6 @@ for (const [multiOverSlots, expected] of [
   });
 }
 
-test('a write across slots raises the format number, and a read or a write within a slot does not', async () => {
-  const ring = await start({ upgradesUnasked: false });
-  const pipeline = ring.pipeline('n1');
-  await pipeline('MSET a 1 {a}1 2', 'RENAME {a}1 {a}2', 'MGET a b c', 'MULTI', 'GET a', 'GET b', 'EXEC');
-  assert.ok(ring.world.topology.formatNumber < 8);
-  assert.deepEqual(await pipeline('RENAME a b'), ['OK']);
-  assert.equal(ring.world.topology.formatNumber, 8);
-});
-
 test('a large value crosses slots, and a command past a limit names the cure and changes nothing', async () => {
   const pipeline = (await start()).pipeline('n1');
   assert.deepEqual((await pipeline(...fill('a', 1_000_000), 'RENAME a b', 'STRLEN b')).slice(2), ['OK', 1_000_000]);

@@ -14,16 +14,6 @@ export class LockedFile extends BackupError {
   override readonly name = 'LockedFile';
 }
 
-/** The planned shares no longer exist, because a database has changed its layout. */
-export class LayoutChanged extends BackupError {
-  override readonly name = 'LayoutChanged';
-}
-
-/** The ring has begun to run commands across slots, so its shares can no longer be copied one by one. */
-export class NeedsJointSnapshot extends BackupError {
-  override readonly name = 'NeedsJointSnapshot';
-}
-
 /** The target rejects writes, because a budget is full and nothing can be evicted. */
 export class FullBudget extends BackupError {
   override readonly name = 'FullBudget';
@@ -36,5 +26,10 @@ export class TransientBackupError extends BackupError {
 
 /** A leader's partition is not the one that the plan named. */
 export class PartitionChangedError extends TransientBackupError {
-  override readonly name = 'PartitionChangedError';
+  override readonly name: string = 'PartitionChangedError';
+}
+
+/** The plan came from a member of release 0.6, but the ring's shares can no longer be copied one by one. */
+export class NeedsJointSnapshot extends PartitionChangedError {
+  override readonly name = 'NeedsJointSnapshot';
 }

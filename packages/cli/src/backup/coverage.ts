@@ -15,7 +15,3 @@ export function coversKeyRangeExactly(pieces: readonly BackupPartition[], whole:
     return next === whole.last + 1;
   });
 }
-
-export function backupPartitionsOverlap(a: BackupPartition, b: BackupPartition): boolean {
-  return a.first <= b.last && b.first <= a.last && a.databases.some((db) => b.databases.includes(db));
-}

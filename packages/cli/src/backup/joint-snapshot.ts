@@ -1,4 +1,4 @@
-/** The client's side of a joint snapshot: the snapshots of all shares of a ring that runs commands across slots. */
+/** The client's side of a joint snapshot: the snapshots of all shares of a ring. */
 import type { BackupPlanPartition, JointSnapshotPlan } from '@torc/server/admin/backup-plan';
 import { type NodeConnections, retryOnTransientBackupError, type Words } from './node-connections.ts';
 

@@ -70,7 +70,7 @@ export class PartitionCopier {
     const [snapshot, name] = (await opened) as [Uint8Array, Uint8Array];
     try {
       if (Buffer.from(name).toString() !== backupPartitionName(share)) {
-        throw new PartitionChangedError("the members disagree about the ring's partitions: run the backup again");
+        throw new PartitionChangedError("the ring's partitions have changed");
       }
       for (let number = 0, hasMore = true; hasMore; number += 1) {
         const batch = [...place, snapshot, String(number)];

@@ -1,8 +1,8 @@
 /**
  * Reads the keys of a node or ring for an export, from the snapshots of a backup (`docs/internals/backups.md`).
  *
- * 1. All keys of a pass come from snapshots that cover each database exactly once. In a ring that runs commands across
- *    slots, they are one joint snapshot.
+ * 1. All keys of a pass come from snapshots that cover each database exactly once. In a ring, they are one joint
+ *    snapshot.
  * 2. If a snapshot is lost, or the partitions change, the pass is abandoned, and another starts from the beginning.
  */
 import type { BackupPlanPartition, ExportPlan } from '@torc/server/admin/backup-plan';
@@ -10,12 +10,7 @@ import { backupPartitionName } from '@torc/server/backup/backup-partition';
 import { HASH_RING_POSITION_COUNT } from '@torc/server/backup/digest-list';
 import type { ExportBatchReply, ExportItem } from '@torc/wire/export-batch';
 import type { NodeEndpoint } from '../ask-node.ts';
-import {
-  BackupError,
-  NeedsJointSnapshot,
-  PartitionChangedError,
-  TransientBackupError,
-} from '../backup/backup-error.ts';
+import { BackupError, PartitionChangedError, TransientBackupError } from '../backup/backup-error.ts';
 import { coversKeyRangeExactly } from '../backup/coverage.ts';
 import { withJointSnapshot } from '../backup/joint-snapshot.ts';
 import { NodeConnections, type Words } from '../backup/node-connections.ts';
@@ -184,5 +179,5 @@ function wantedIn({ databases }: BackupPlanPartition, options: KeyReadOptions): 
 }
 
 function isTransient(error: unknown): error is Error {
-  return error instanceof TransientBackupError || error instanceof NeedsJointSnapshot;
+  return error instanceof TransientBackupError;
 }

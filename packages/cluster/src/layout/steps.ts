@@ -36,7 +36,6 @@ import {
 } from './change-state.ts';
 import {
   placementClassNamed,
-  MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES,
   type PlacementClassWithReplicas,
   type PartitionPlacement,
   type Topology,
@@ -91,10 +90,7 @@ export function withShardingLayoutChangeRequests(
     ({ db }) => placementClassNamed(base, UNSHARDED_PLACEMENT_CLASS).placements[db] === undefined,
   );
   if (missing !== undefined) throw new TopologyError(`database ${missing.db} cannot be unsharded`);
-  const formatNumber = Math.max(base.formatNumber, MIN_FORMAT_FOR_SHARDING_LAYOUT_CHANGES);
   return withNextEpoch(base, {
-    formatNumber,
-    allowsCollections: true,
     labels: labelsWithShardingLayoutChangeState(unlabelled ?? topology, { requests, failure: undefined }),
   });
 }

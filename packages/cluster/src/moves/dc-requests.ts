@@ -3,6 +3,7 @@
  * Each request updates the data centre's status, picks voters from the data centres in service, and starts a rebalance,
  * which moves replicas in the usual way.
  */
+import { MIN_PROTOCOL } from '@torc/base/protocol';
 import type { MemberChange } from '../topology/member-change.ts';
 import {
   outOfServiceDcs,
@@ -12,7 +13,8 @@ import {
 } from '../topology/out-of-service.ts';
 import { prefixMessageWithPlacementClass, type Topology } from '../topology/topology.ts';
 import { type DataCentreFenceResult, fenceDataCentre, type ReachedPlacements } from './fence.ts';
-import { planTargetReplicas, withTargetPlacement } from '../placement/target-placement.ts';
+import { withFormats } from '../format-upgrades.ts';
+import { planTargetReplicas } from '../placement/target-placement.ts';
 import { neededReversalOf, type ReplicationChangeReversal, withReplicationFactor } from './replication-change.ts';
 import { mergeMemberChanges, appendToMemberChangeLog, remainingMovesOf } from './unfinished-member-changes.ts';
 import {
@@ -62,7 +64,7 @@ export function planDcEvacuationFenceOrFailback(
   reached: ReachedPlacements = () => undefined,
 ): DcEvacuationFenceOrFailbackPlan {
   const { action, dc } = request;
-  const stored = withTargetPlacement(last);
+  const stored = withFormats(last, MIN_PROTOCOL);
   validateRequest(stored, request, sound);
   const marked = withDcOutOfServiceState(
     stored,

@@ -8,7 +8,7 @@ import { planTargetReplicas } from '../placement/target-placement.ts';
 import type { MemberChange } from '../topology/member-change.ts';
 import { membersInService } from '../topology/out-of-service.ts';
 import { formatReplicationFactor, type ReplicationFactor } from '../topology/replication-factor.ts';
-import { MIN_FORMAT_FOR_REPLICATION_CHANGES, type Topology } from '../topology/topology.ts';
+import { type Topology } from '../topology/topology.ts';
 import { requireValidTopology } from '../topology/validation.ts';
 import { unfinishedReplicationChange } from './unfinished-member-changes.ts';
 
@@ -29,8 +29,6 @@ export function withReplicationFactor(
   const { replicaCount, replicaCountByDc } = factor;
   const next = requireValidTopology({
     ...topology,
-    formatNumber: Math.max(topology.formatNumber, MIN_FORMAT_FOR_REPLICATION_CHANGES),
-    allowsCollections: true,
     classes: topology.classes.map((placed) => ({ ...placed, replicaCount, replicaCountByDc })),
   });
   return { ...next, classes: planTargetReplicas(next, goal) };

@@ -3,6 +3,7 @@
  * updates the member list, holds a new target placement, and records the membership change as in progress.
  * `next-replica-move-steps.ts` then moves the replicas, and `change-completion.ts` completes the change.
  */
+import { MIN_PROTOCOL } from '@torc/base/protocol';
 import { assert } from '@torc/base/assert';
 import type { PlacementGoal } from '../placement/plan.ts';
 import { withNextEpoch } from '../topology/edits.ts';
@@ -22,7 +23,8 @@ import {
   type Topology,
   TopologyError,
 } from '../topology/topology.ts';
-import { planTargetReplicas, withTargetPlacement } from '../placement/target-placement.ts';
+import { withFormats } from '../format-upgrades.ts';
+import { planTargetReplicas } from '../placement/target-placement.ts';
 import { hostShortageOf, placeableReplicaCount, withReplicationFactor } from './replication-change.ts';
 import {
   mergeMemberChanges,
@@ -100,7 +102,7 @@ export function startMemberChange(
   origin: MemberChangeRequestOrigin,
   replicaBytes = 0,
 ): Topology {
-  const topology = withTargetPlacement(last);
+  const topology = withFormats(last, MIN_PROTOCOL);
   const firstId = nextMemberChangeId(topology);
   const changes = partsOf(request).map((part, at) => changeOf(topology, part, firstId + at, origin));
   const repeated = changes.find(({ node }, at) => changes.findIndex((other) => other.node === node) < at);

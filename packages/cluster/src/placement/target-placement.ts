@@ -1,7 +1,6 @@
 /**
  * The target placement (*home*) of each partition: its replicas when all members are up and no move is in progress. It
- * is stored in the topology from the first membership change on. Before that, every node derives the same initial
- * placement from the planner.
+ * is stored in the topology. The oldest formats lack it, so their upgrade derives it from the planner.
  */
 import { type FailureDomainTree, failureDomainsOf } from './failure-domains.ts';
 import { plannedReplicasOf } from './moves.ts';
@@ -36,7 +35,7 @@ export type TargetPlacement = ReadonlyMap<string, PlacementClassTargetReplicas>;
 
 export function targetPlacementOf(topology: Topology): TargetPlacement {
   return new Map(
-    withTargetPlacement(topology).classes.map((placed) => {
+    topology.classes.map((placed) => {
       const domains = failureDomainsOf(membersInService(topology), placed);
       const nodeOf = new Map(domains.nodes.map(({ actor }, node) => [actor, node]));
       return [placed.name, { replicas: placed.homes ?? [], domains, nodeOf }];
@@ -74,20 +73,6 @@ export function planTargetReplicas(topology: Topology, goal: PlacementGoal): Pla
       return placed;
     return { ...placed, homes: placed.placements.map((_, partition) => plannedReplicasOf(planned, partition)) };
   });
-}
-
-/**
- * Returns a cache key for the replica placement that the planner computes from this topology. Returns `undefined` if
- * there is nothing to compute, because the topology itself stores each partition's target replicas.
- */
-export function targetPlacementCacheKey(topology: Topology): string | undefined {
-  const { classes, members, partitionBits } = topology;
-  if (allowsMembershipChanges(topology)) return undefined;
-  return JSON.stringify([
-    members,
-    partitionBits,
-    classes.map(({ name, replicaCount, replicaCountByDc }) => [name, replicaCount, replicaCountByDc]),
-  ]);
 }
 
 /**

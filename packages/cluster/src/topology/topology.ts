@@ -113,8 +113,8 @@ export interface PlacementClassWithReplicas extends PlacementClass {
   /** The current placement of each partition. */
   readonly placements: readonly PartitionPlacement[];
   /**
-   * For each partition, the ids of the nodes that should eventually hold its replicas, in preference order. Absent
-   * until the first membership change; until then these nodes are computed instead of stored.
+   * For each partition, the ids of the nodes that should eventually hold its replicas, in preference order. Absent if
+   * `formatNumber` is below `MIN_FORMAT_FOR_MEMBER_CHANGES`.
    */
   readonly homes?: readonly (readonly number[])[];
 }
@@ -220,8 +220,8 @@ export const MIN_FORMAT_FOR_REPLICATION_CHANGES = 7;
 /** The first value of `Topology.formatNumber` in which a ring may store intents and commit records. */
 export const MIN_FORMAT_FOR_TRANSACTIONS = 8;
 
-/** The first value of `Topology.formatNumber` in which a database may have a change feed. */
-export const MIN_FORMAT_FOR_FEEDS = 9;
+/** The value of `Topology.formatNumber` to which every ring rises. It also allows change feeds. */
+export const NEWEST_FORMAT_NUMBER = 9;
 
 /** Thrown for an invalid topology or edit. Nothing was changed. */
 export class TopologyError extends Error {

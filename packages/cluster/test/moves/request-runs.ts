@@ -25,7 +25,7 @@ export function ringOf(
     partitionBits,
     classes: [{ name: 'main', replicaCount, replicaCountByDc }],
     buckets: [],
-    predatesCollections: true,
+    formats: 'voting',
   });
 }
 

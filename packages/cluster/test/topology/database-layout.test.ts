@@ -36,7 +36,7 @@ function shardedRing(members: number): Topology {
       weight: 1,
     })),
     partitionBits: 3,
-    predatesCollections: true,
+    formats: 'voting',
     classes: [{ name: 'default', replicaCount: 3, replicaCountByDc: [] }],
     buckets: [0, 1, 2].map((db) => ({ name: `db${db}`, db, conflict: 'latest', placementClass: 'default' })),
   });

@@ -57,15 +57,11 @@ export const torcFeed: ContainerCommandRow = {
 };
 
 async function start(call: Call): Promise<ReplyRenderer> {
-  const { args, node } = call;
+  const { args } = call;
   if (args.count !== 2 && (args.count !== 4 || !call.isWord(2, 'keep'))) return renderError(SYNTAX_ERROR);
   const keepSeconds = args.count === 2 ? undefined : (call.integer(3) ?? 0);
   if (keepSeconds !== undefined && (keepSeconds < 1 || keepSeconds > MAX_KEEP_SECONDS))
     return renderError(`ERR KEEP must be from 1 to ${MAX_KEEP_SECONDS} seconds`);
-  if (node.pendingFormats.feeds !== undefined) await node.pendingFormats.feeds.attempt();
-  const pending = node.pendingFormats.feeds;
-  if (pending !== undefined)
-    return renderError(`UNAVAILABLE this ring cannot have a feed yet, because ${pending.obstacle}`);
   if (keepSeconds !== undefined) return edit(call, { action: 'start', keepSeconds });
   const status = await readFeedStatus(call, call.db);
   if ('outcome' in status) return renderRejectedRequest(status);

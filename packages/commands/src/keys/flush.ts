@@ -184,7 +184,7 @@ async function flushBucket(call: Call, ringHost: RingAccess, db: number): Promis
 
 /** Deletes the keys of a small database by name, with one request for each partition. A large one gets flush marks. */
 async function flushFromHere(call: Call, ringHost: RingAccess, db: number): Promise<string | undefined> {
-  const { engine, limits, pendingFormats } = call.node;
+  const { engine, limits } = call.node;
   const keys: Uint8Array[] = [];
   let [pages, keyBytes] = [0, 0];
   const isLarge = (): boolean =>
@@ -201,7 +201,6 @@ async function flushFromHere(call: Call, ringHost: RingAccess, db: number): Prom
     if (failed !== undefined) return textOfRejection(failed);
     if (!isLarge()) return departureErrorOf(call) ?? deleteViaLeaders(call, ringHost, db, keys);
   }
-  await pendingFormats.transactions?.attemptIfPossible();
   const departed = departureErrorOf(call);
   if (departed !== undefined) return departed;
   return call.node.allowsFlushMarks ? markPartitions(call, ringHost, db) : flushKeyByKey(call, ringHost, db);

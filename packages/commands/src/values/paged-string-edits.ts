@@ -24,16 +24,7 @@ export function shouldEditInPages(call: Call, length: number, changedBytes: numb
   const { node, view } = call;
   if (2 * changedBytes >= length) return false;
   if (isPagedString(view)) return true;
-  if (length < node.treeSizes.pagedStringBytes || node.keepsSiblings(call.db) || !hasRoomForPages(call)) return false;
-  const pending = node.pendingFormats.transactions;
-  if (pending === undefined) return true;
-  if (!mayRestartCommand(call)) {
-    void pending.attemptIfPossible();
-    return false;
-  }
-  const until = pending.attemptWithShortWait(length);
-  if (until !== undefined) throw new Restart({ kind: 'format-upgrade', until });
-  return false;
+  return length >= node.treeSizes.pagedStringBytes && !node.keepsSiblings(call.db) && hasRoomForPages(call);
 }
 
 /** Pages take more room than the whole string, and must not make a transaction fail that would succeed without them. */

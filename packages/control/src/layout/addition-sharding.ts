@@ -3,6 +3,7 @@
  * and those that stay unsharded although the ring has more members than replicas.
  */
 import { isShardingRequested, shardingLayoutChangeRequestsOf } from '@torc/cluster/layout/change-state';
+import { withShardingLayoutChangeRequests } from '@torc/cluster/layout/steps';
 import { type DiskUsage, type MemberChangePlan, planMemberChange } from '@torc/cluster/moves/change-plan';
 import { joinersOf, MemberChangeRefusal, nextMemberChangeId } from '@torc/cluster/moves/requests';
 import { unshardedDatabases, withShardingLayout } from '@torc/cluster/topology/database-layout';
@@ -10,7 +11,7 @@ import { hasMoreMembersThanReplicas, replicationFactorOf } from '@torc/cluster/t
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { MemberChangeRequest, MembershipChangeOptions } from '@torc/ring/membership/change-results';
 import type { RingMember } from '../member.ts';
-import { assessShardingSafety, withLayoutRequestsForUses } from './sharding-safety.ts';
+import { assessShardingSafety } from './sharding-safety.ts';
 
 /** Members of an earlier release would shard the databases even if the addition were cancelled. */
 const MIN_PROTOCOL_TO_SHARD_WITH_ADDITION = 7;
@@ -65,7 +66,6 @@ export async function checkAdditionSharding(
  * voters accept both or neither.
  */
 export function withAdditionSharding(
-  member: RingMember,
   sharding: AdditionSharding,
   topology: Topology,
   request: MemberChangeRequest,
@@ -79,7 +79,7 @@ export function withAdditionSharding(
     return [{ db, layout: 'sharded', additions: [...(earlier?.additions ?? []), ...additions] } as const];
   });
   if (requests.length === 0) return topology;
-  return { ...(withLayoutRequestsForUses(member, topology, requests) ?? topology), epoch: topology.epoch };
+  return { ...(withShardingLayoutChangeRequests(topology, requests) ?? topology), epoch: topology.epoch };
 }
 
 /** Like `planMemberChange`, for the layouts that the databases have afterwards. */

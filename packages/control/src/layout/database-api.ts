@@ -22,7 +22,6 @@ import type { MemberDatabaseStatsReport } from '../databases/database-survey.ts'
 import type { RingMember } from '../member.ts';
 import { type DatabaseStatus, databaseStatus } from '../status/database-status.ts';
 import { unfinishedShardingLayoutChanges, type MemberDiskSpace, requireDiskSpace } from './requests.ts';
-import { withLayoutRequestsForUses } from './sharding-safety.ts';
 
 /** How long `setLayout` waits for a change that copies nothing. */
 const IN_PLACE_MS = 3000;
@@ -173,7 +172,7 @@ export class DatabaseApi {
       throw new MemberChangeRefusal('unavailable', layouts.unavailableReason);
     if (layout === 'unsharded') requireDiskSpace(ring.topology, changing, await this.#spaces());
     const requests = databases.map((db) => ({ db, layout }));
-    await this.#edit((now) => withLayoutRequestsForUses(this.#member, now, requests));
+    await this.#edit((now) => withShardingLayoutChangeRequests(now, requests));
   }
 
   /** Resolves to whether the changes of these databases have ended in time. */

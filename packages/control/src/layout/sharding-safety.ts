@@ -1,11 +1,8 @@
 /** Applies the record of uses (`multi-slot-usage-record.ts`) to the sharding of a database. */
-import type { ShardingLayoutChangeRequest } from '@torc/cluster/layout/change-state';
-import { withShardingLayoutChangeRequests } from '@torc/cluster/layout/steps';
-import type { Topology } from '@torc/cluster/topology/topology';
 import type { TorcNode } from '@torc/node/node';
 import { obstacleToSharding, usageWithoutKeys } from '@torc/node/usage/multi-slot-usage-record';
 import { multiSlotUsageWarnings } from '@torc/node/usage/multi-slot-usage-warnings';
-import { memberOf, type RingMember } from '../member.ts';
+import { memberOf } from '../member.ts';
 
 export interface ShardingSafetyAssessment {
   /** The databases that a policy may shard: a majority has reported their uses, and `obstacleToSharding` finds none. */
@@ -35,18 +32,4 @@ export async function assessShardingSafety(
     isCurrent,
     warnings,
   };
-}
-
-/**
- * Like `withShardingLayoutChangeRequests`. If a database is known to need commands across slots, the same edit allows
- * them, so that the first one does not depend on every member being up.
- */
-export function withLayoutRequestsForUses(
-  { node, formatUpgraders }: RingMember,
-  topology: Topology,
-  requests: readonly ShardingLayoutChangeRequest[],
-): Topology | undefined {
-  const next = withShardingLayoutChangeRequests(topology, requests);
-  const crossesSlots = requests.some(({ db, layout }) => layout === 'sharded' && Boolean(node.uses.of(db).slower));
-  return next !== undefined && crossesSlots ? formatUpgraders.transactions.includedIn(next) : next;
 }

@@ -145,7 +145,6 @@ export class DcApi {
       const asked = new ProposedMembershipChange(ring.topology, origin, { kind: 'rebalance', node: '' });
       const refusal = await this.#membership.edit(
         asked.idempotent((now) => startDcEvacuationFenceOrFailback(allowed(now), request, origin, replicaBytes)),
-        request.action === 'fence' ? origin.silent : [],
       );
       return (
         refusal ??

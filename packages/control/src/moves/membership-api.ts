@@ -5,9 +5,9 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { MIN_PROTOCOL } from '@torc/base/protocol';
+import { withFormats } from '@torc/cluster/format-upgrades';
 import { planWithinFreeSpace, replicaBytesOf, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import { replicationSummaryOf } from '@torc/cluster/placement/fault-tolerance';
-import { withTargetPlacement } from '@torc/cluster/placement/target-placement';
 import { unfinishedMemberChanges, unfinishedReplicationChange } from '@torc/cluster/moves/unfinished-member-changes';
 import {
   type MemberChangeRequestOrigin,
@@ -21,15 +21,8 @@ import {
 import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { labelOf, withLabel } from '@torc/cluster/topology/labels';
-import {
-  allowsMembershipChanges,
-  memberNamed,
-  type Topology,
-  MIN_FORMAT_FOR_MEMBER_CHANGES,
-  MIN_FORMAT_FOR_REPLICA_MOVES,
-  MIN_FORMAT_FOR_REPLICATION_CHANGES,
-  usesTopologyVoting,
-} from '@torc/cluster/topology/topology';
+import { memberNamed, MIN_FORMAT_FOR_REPLICA_MOVES, type Topology } from '@torc/cluster/topology/topology';
+import { awaitFormats, NOT_UPGRADED } from '@torc/ring/membership/agreed-formats';
 import type { TopologyChange } from '@torc/ring/membership/topology-change-proposer';
 import { sleep } from '@torc/node/time/sleep';
 import {
@@ -161,7 +154,7 @@ export class MembershipApi {
           const refusal = options.refusalIn?.(now);
           if (refusal !== undefined) throw new MemberChangeRefusal(refusal.refused, refusal.message);
           this.#warnOfPlanning();
-          const prepared = withAdditionSharding(this.#member, sharding, withAddresses(now, options), request);
+          const prepared = withAdditionSharding(sharding, withAddresses(now, options), request);
           return startMemberChange(prepared, planned, origin, replicaBytes);
         }),
       );
@@ -247,22 +240,11 @@ export class MembershipApi {
     );
   }
 
-  /** Upgrades the topology to the format that allows membership changes, and changes nothing else. */
-  allowChanges(): Promise<RefusedTopologyChange | undefined> {
+  /** See `TopologyEditApi`. */
+  edit(change: TopologyChange): Promise<RefusedTopologyChange | undefined> {
     return catchTopologyError(async () => {
-      await this.#awaitFormatUpgrade(() => []);
-      await this.#proposeWithRetries((now) =>
-        allowsMembershipChanges(now) ? undefined : withNextEpoch(withTargetPlacement(now), {}),
-      );
-      return undefined;
-    });
-  }
-
-  /** See `TopologyEditApi`. The format upgrade does not wait for the members in `excused`. */
-  edit(change: TopologyChange, excused: readonly string[] = []): Promise<RefusedTopologyChange | undefined> {
-    return catchTopologyError(async () => {
-      await this.#awaitFormatUpgrade(() => [...excused, ...this.#allowedDown([])]);
-      await this.#proposeWithRetries((now) => change(withTargetPlacement(now)));
+      await this.#requireFormats();
+      await this.#proposeWithRetries(change);
       return undefined;
     });
   }
@@ -336,10 +318,8 @@ export class MembershipApi {
   }
 
   async #prepare(request: MemberChangeRequest, { joiners }: MembershipChangeOptions): Promise<Map<string, DiskUsage>> {
-    const leaves = request.kind === 'remove' || request.kind === 'replace';
-    await this.#awaitFormatUpgrade(() => (leaves ? this.#allowedDown(partsOf(request).map(subjectOf)) : []));
+    await this.#requireFormats();
     const diskUsages = await this.#diskUsages();
-    if (request.kind === 'replicas') requireReplicationChangeSupport(this.#member, this.#member.ring.topology);
     if (request.kind === 'replicas' || (request.kind === 'remove' && request.allowsFewerCopies === true)) {
       const { ring } = this.#member;
       const origin = memberChangeRequestOriginOf(ring, this.#clock, diskUsages);
@@ -359,31 +339,14 @@ export class MembershipApi {
   }
 
   /**
-   * Returns the members that may be down while the topology is upgraded to the format that allows membership changes.
-   *
-   * If the topology's format version is already at least `MIN_FORMAT_FOR_REPLICA_MOVES`, any member may be down,
-   * because no member still holds data from an earlier release that must be kept. With an older version, only the
-   * members that are leaving (`leavers`) may be down.
+   * Waits for the formats that edits need. If only the agreement is missing, the edit brings them itself: members that
+   * may have been fenced agree on nothing but the exclusion of the others.
    */
-  #allowedDown(leavers: readonly string[]): readonly string[] {
-    const { formatNumber, members } = this.#member.ring.topology;
-    return formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES ? members.map(({ id }) => id) : leavers;
-  }
-
-  /**
-   * Waits until the ring can upgrade to the topology format that allows membership changes. The check is retried until
-   * the timeout, because it can fail temporarily while the ring is starting.
-   */
-  async #awaitFormatUpgrade(excused: () => readonly string[]): Promise<void> {
-    const deadlineMs = this.#clock.monotonicMs() + TIMEOUT_MS;
-    for (;;) {
-      try {
-        return await requireUpgradableFormat(this.#member, excused());
-      } catch (error) {
-        const mayPass = error instanceof MemberChangeRefusal && error.code === 'unavailable';
-        if (!mayPass || !(await this.#pauseBeforeRetry(deadlineMs))) throw error;
-      }
-    }
+  async #requireFormats(): Promise<void> {
+    const { peers, ring } = this.#member;
+    const obstacle = await awaitFormats({ clock: this.#clock, peers, ring }, MIN_PROTOCOL, TIMEOUT_MS);
+    const mayInclude = obstacle === NOT_UPGRADED && ring.topology.formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES;
+    if (obstacle !== undefined && !mayInclude) throw new MemberChangeRefusal('unavailable', obstacle);
   }
 
   async #proposeWithRetries(change: TopologyChange): Promise<void> {
@@ -394,15 +357,10 @@ export class MembershipApi {
           'unavailable',
           'this node was removed from the ring: send the request to a current member',
         );
-      if (await this.#member.changes.propose(change, deadlineMs)) return;
-    } while (await this.#pauseBeforeRetry(deadlineMs));
+      if (await this.#member.changes.propose((now) => change(withFormats(now, MIN_PROTOCOL)), deadlineMs)) return;
+      await sleep(this.#clock, RETRY_MS);
+    } while (this.#clock.monotonicMs() < deadlineMs && !this.#member.peers.isClosed);
     throw new MemberChangeRefusal('unavailable', this.#member.changes.mayBeFenced ? MAY_BE_FENCED : NO_MAJORITY);
-  }
-
-  /** Pauses before a retry. Resolves to false if there is no time left for one. */
-  async #pauseBeforeRetry(deadlineMs: number): Promise<boolean> {
-    await sleep(this.#clock, RETRY_MS);
-    return this.#clock.monotonicMs() < deadlineMs && !this.#member.peers.isClosed;
   }
 
   async #diskUsages(): Promise<Map<string, DiskUsage>> {
@@ -426,53 +384,5 @@ function withAddresses(topology: Topology, { addresses = {} }: MembershipChangeO
     const address = member.address ?? (Object.hasOwn(addresses, member.id) ? addresses[member.id] : undefined);
     return address === undefined ? member : { ...member, address };
   });
-  return { ...withTargetPlacement(topology), members };
-}
-
-/** Throws a `MemberChangeRefusal` unless every member can read a topology in which the replication factor changes. */
-function requireReplicationChangeSupport({ peers, ring }: RingMember, { formatNumber, members }: Topology): void {
-  if (formatNumber >= MIN_FORMAT_FOR_REPLICATION_CHANGES) return;
-  for (const { actor, id } of members) {
-    if (actor === ring.actor || peers.protocols.has(actor, MIN_PROTOCOL)) continue;
-    throw new MemberChangeRefusal(
-      'unavailable',
-      `${id} is unreachable and may run an older release: start it, or remove it`,
-    );
-  }
-}
-
-/**
- * Throws a `MemberChangeRefusal` unless the ring can upgrade to the topology format that allows membership changes.
- * Earlier releases cannot read that format, so the upgrade happens only when first needed. The members in `excused` may
- * be down.
- */
-async function requireUpgradableFormat(
-  { gossip, mover, peers, ring }: RingMember,
-  excused: readonly string[],
-): Promise<void> {
-  const { topology } = ring;
-  if (allowsMembershipChanges(topology)) return;
-  const surveys = topology.formatNumber < MIN_FORMAT_FOR_REPLICA_MOVES ? await mover.queries.survey([]) : undefined;
-  for (const { actor, id } of topology.members) {
-    const isUp = actor === ring.actor || (peers.isConnected(actor) && !peers.isDown(actor));
-    if (!isUp && excused.includes(id)) {
-      if (usesTopologyVoting(topology)) continue;
-      const why = `${id} is unreachable, and a new ring chooses its voters only while every member is up: start it, on an empty directory if its disk is lost`;
-      throw new MemberChangeRefusal('unavailable', why);
-    }
-    const isKnown =
-      surveys === undefined && (gossip.statusOf(actor).facts?.formatNumber ?? 0) >= MIN_FORMAT_FOR_MEMBER_CHANGES;
-    if (!isUp && !isKnown) {
-      const why = `${id} is unreachable, and a ring's first membership change needs every member to be up: start it, or replace it`;
-      throw new MemberChangeRefusal('unavailable', why);
-    }
-    if (surveys !== undefined && surveys.get(actor)?.hasOldCopies !== false) {
-      throw new MemberChangeRefusal('unavailable', `${id} is still starting: try again`);
-    }
-  }
-  if (!usesTopologyVoting(topology))
-    throw new MemberChangeRefusal(
-      'unavailable',
-      'the ring is still choosing the members that vote on topology changes: try again',
-    );
+  return { ...topology, members };
 }

@@ -28,12 +28,8 @@ export async function regroupNewRing(member: RingMember, clock: Clock): Promise<
     await sleep(clock, RETRY_MS);
     const isEmpty = peers.areAllUp(clock.monotonicMs()) ? await isNearlyEmpty(member) : undefined;
     if (isEmpty === false) return;
-    if (isEmpty === undefined) continue;
-    // Groups need enough partitions, and partitions split only in a format that allows membership changes.
-    if (targetPartitionBits(ring.topology) > ring.topology.partitionBits) {
-      await membership.allowChanges();
-      continue;
-    }
+    // Groups need enough partitions, so wait until they have split.
+    if (isEmpty === undefined || targetPartitionBits(ring.topology) > ring.topology.partitionBits) continue;
     const change = await membership.apply({ kind: 'rebalance' }, { notes: [NEW_RING_NOTE], refusalIn });
     if (!('refused' in change) || change.refused !== 'unavailable') return;
   }

@@ -7,12 +7,10 @@
  */
 import { assert } from '@torc/base/assert';
 import type { Timer } from '@torc/base/ports/clock';
+import { MIN_PROTOCOL } from '@torc/base/protocol';
+import { hasFormats } from '@torc/cluster/format-upgrades';
 import { mayHaveMemberChangeToComplete, nextMemberChangeCompletionStep } from '@torc/cluster/moves/change-completion';
-import {
-  type TargetPlacement,
-  targetPlacementCacheKey,
-  targetPlacementOf,
-} from '@torc/cluster/placement/target-placement';
+import { type TargetPlacement, targetPlacementOf } from '@torc/cluster/placement/target-placement';
 import {
   type SimulatorPlantedReplicaMoveBugs,
   nextReplicaMoveSteps,
@@ -23,16 +21,9 @@ import {
 import { deadLeavingMembers, unfinishedMemberChanges } from '@torc/cluster/moves/unfinished-member-changes';
 import { type MemberAvailability, MemberAvailabilityTracker } from '@torc/cluster/moves/availability-tracker';
 import { concurrentCopiesAt, PACE_INCREMENT } from '@torc/cluster/moves/move-pace';
-import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { quiescedMembersOf } from '@torc/cluster/topology/out-of-service';
 import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
-import {
-  holdsReplicas,
-  MIN_FORMAT_FOR_REPLICA_MOVES,
-  type PartitionPlacement,
-  usesTopologyVoting,
-  type Topology,
-} from '@torc/cluster/topology/topology';
+import { holdsReplicas, type PartitionPlacement, type Topology } from '@torc/cluster/topology/topology';
 import { runInBackground } from '@torc/storage/background-errors';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { Partitions } from '@torc/ring/replication/partitions';
@@ -82,9 +73,7 @@ export class ReplicaMover {
   readonly #watch: MemberAvailabilityTracker;
   readonly #voterRepair: VoterRepair | undefined;
   readonly #plantedBugs: SimulatorPlantedReplicaMoveBugs;
-  #known:
-    | { readonly topology: Topology; readonly key: string | undefined; readonly targetPlacement: TargetPlacement }
-    | undefined;
+  #known: { readonly topology: Topology; readonly targetPlacement: TargetPlacement } | undefined;
   #timer: Timer | undefined;
   #steppedMs = Number.NEGATIVE_INFINITY;
   #pace = 0;
@@ -114,13 +103,9 @@ export class ReplicaMover {
     });
   }
 
-  /**
-   * The planned assignment of all replicas to nodes. `undefined` if the topology's format version is too old to allow
-   * replica moves.
-   */
-  get targetPlacement(): TargetPlacement | undefined {
-    const { topology } = this.#deps.ring;
-    return topology.formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES ? this.#homePlanOf(topology) : undefined;
+  /** The planned assignment of all replicas to nodes. */
+  get targetPlacement(): TargetPlacement {
+    return this.#homePlanOf(this.#deps.ring.topology);
   }
 
   /** The members whose downtime has reached the rebalance timeout. A rebalance no longer waits for them. */
@@ -141,14 +126,6 @@ export class ReplicaMover {
   isDown(actor: number): boolean {
     const { gossip, peers, ring } = this.#deps;
     return actor !== ring.actor && (peers.isDown(actor) || gossip.statusOf(actor).health === 'down');
-  }
-
-  /** Whether the format number may allow moves, because no member has unmerged data of release 0.0. */
-  async mayAllowMoves(): Promise<boolean> {
-    const { formatNumber, members } = this.#deps.ring.topology;
-    if (formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES) return true;
-    const answers = await this.queries.survey([]);
-    return !this.#isClosed && members.every(({ actor }) => answers.get(actor)?.hasOldCopies === false);
   }
 
   close(): void {
@@ -185,29 +162,9 @@ export class ReplicaMover {
 
   async #round(presence: MemberAvailability): Promise<void> {
     if (this.#voterRepair?.isDue(presence.down) === true) await this.#voterRepair.propose();
-    if (this.#isClosed) return;
-    if (this.#deps.ring.topology.formatNumber < MIN_FORMAT_FOR_REPLICA_MOVES) return this.#allowMoves();
+    if (this.#isClosed || !hasFormats(this.#deps.ring.topology, MIN_PROTOCOL)) return;
     await this.#step(presence);
     await this.#endChange(presence);
-  }
-
-  /**
-   * Raises the topology's format to allow moves. This needs a reply from every member, so it is done as early as
-   * possible. Otherwise one failed member would block every later format upgrade.
-   */
-  async #allowMoves(): Promise<void> {
-    const { changes, clock, peers, ring } = this.#deps;
-    const { members } = ring.topology;
-    if (!usesTopologyVoting(ring.topology)) return;
-    if (!members.every(({ actor }) => actor === ring.actor || peers.isConnected(actor))) return;
-    if (!(await this.mayAllowMoves())) return;
-    await changes.propose(
-      (now) =>
-        now.formatNumber < MIN_FORMAT_FOR_REPLICA_MOVES
-          ? withNextEpoch(now, { formatNumber: MIN_FORMAT_FOR_REPLICA_MOVES })
-          : undefined,
-      clock.monotonicMs() + PROPOSE_MS,
-    );
   }
 
   async #step(presence: MemberAvailability): Promise<void> {
@@ -296,10 +253,7 @@ export class ReplicaMover {
   }
 
   #homePlanOf(topology: Topology): TargetPlacement {
-    if (this.#known?.topology === topology) return this.#known.targetPlacement;
-    const key = targetPlacementCacheKey(topology);
-    const known = key !== undefined && this.#known?.key === key ? this.#known.targetPlacement : undefined;
-    this.#known = { topology, key, targetPlacement: known ?? targetPlacementOf(topology) };
+    if (this.#known?.topology !== topology) this.#known = { topology, targetPlacement: targetPlacementOf(topology) };
     return this.#known.targetPlacement;
   }
 }

@@ -43,7 +43,7 @@ export function moveStatus({
   let [underWay, ledAwayFromHome] = [0, 0];
   for (const { name, placements } of classes) {
     const first = leaders.partitions.numberAt(name, 0);
-    const homes = targetPlacement?.get(name)?.replicas ?? [];
+    const homes = targetPlacement.get(name)?.replicas ?? [];
     // With an iterator of entries, V8 deoptimizes this function again after every compilation.
     for (let partition = 0; partition < homes.length; partition += 1) {
       const home = homes[partition] as readonly number[];
@@ -56,7 +56,7 @@ export function moveStatus({
         if (!replicas.some((one) => one.actor === actor && one.counted)) count(displaced, actor);
     }
   }
-  const excessiveFollowers = cachedExcessiveFollowersOf(targetPlacement?.get(classes[0]?.name ?? ''));
+  const excessiveFollowers = cachedExcessiveFollowersOf(targetPlacement.get(classes[0]?.name ?? ''));
   return {
     underWay,
     displaced: Object.fromEntries(displaced),

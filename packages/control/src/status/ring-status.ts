@@ -134,7 +134,7 @@ export interface RingStatus {
   /** Present from the loss of a partition's only replica until the operator accepts it. */
   readonly dataLoss?: DataLoss;
   /** Present if the member was restored from a copy of its directory. */
-  readonly restored?: RestoreRecord & { readonly allowsCrossSlot: boolean };
+  readonly restored?: RestoreRecord;
   /** Present from the saving of writes that the ring has lost until the operator accepts the loss. */
   readonly lostWrites?: SavedWrites;
   /** The same for writes that may never have been acknowledged, or may not be lost. */
@@ -190,7 +190,7 @@ export function ringStatus(member: RingMember): RingStatus {
     ...(unreachable.length > 0 && { unreachableLeaders: unreachable }),
     ...(falseRings.length > 0 && { falseRings }),
     ...(dataLoss && { dataLoss }),
-    ...(restored && { restored: { ...restored, allowsCrossSlot: leaders.partitions.allowsTransactions } }),
+    ...(restored && { restored }),
     ...(member.lostWrites.saved && { lostWrites: member.lostWrites.saved }),
     ...(member.uncertainWrites.saved && { uncertainWrites: member.uncertainWrites.saved }),
     ...(member.forks.joinedEpoch !== undefined && { joinedEpoch: member.forks.joinedEpoch }),

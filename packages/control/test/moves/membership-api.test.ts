@@ -2,6 +2,7 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { Clock } from '@torc/base/ports/clock';
+import { withFormats } from '@torc/cluster/format-upgrades';
 import { withUnshardedPlacementClass } from '@torc/cluster/layout/unsharded-class';
 import { withReplicationFactor } from '@torc/cluster/moves/replication-change';
 import { MemberChangeRefusal } from '@torc/cluster/moves/requests';
@@ -13,11 +14,13 @@ import type { RingMember } from '../../src/member.ts';
 import { MembershipApi } from '../../src/moves/membership-api.ts';
 
 const PLACE = { rack: 'r', dc: 'd', weight: 100 };
-const RING = withUnshardedPlacementClass(
-  firstTopology(
-    'ring',
-    ['n1', 'n2', 'n3', 'n4'].map((id) => ({ ...PLACE, id, host: id })),
-    { partitionBits: 3 },
+const RING = withFormats(
+  withUnshardedPlacementClass(
+    firstTopology(
+      'ring',
+      ['n1', 'n2', 'n3', 'n4'].map((id) => ({ ...PLACE, id, host: id })),
+      { partitionBits: 3 },
+    ),
   ),
 );
 const REPLACE = { kind: 'replace', node: 'n4', by: { ...PLACE, id: 'n5', host: 'n5', address: 'n5:6379' } } as const;

@@ -96,10 +96,6 @@ export class DefaultLevels {
   }
 
   /** Whether the document has version 2, which the members of a ring must have agreed on. */
-  get hasSloppy(): boolean {
-    return hasSloppy(this.document.value);
-  }
-
   /** The requirements of the levels that have been set for databases. */
   get requirements(): ReplicaRequirement[] {
     return this.#buckets.flatMap(({ db }) =>

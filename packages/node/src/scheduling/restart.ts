@@ -17,8 +17,6 @@ export type RestartNeed =
   | { readonly kind: 'key-lock'; readonly lock: AwaitedLock }
   /** The command has met the lock or intent of a command across slots. */
   | { readonly kind: 'transaction'; readonly wait: () => Promise<WaitOutcome> }
-  /** The command would write a new stored form, which the ring is about to allow. */
-  | { readonly kind: 'format-upgrade'; readonly until: Promise<void> }
   /** A script or a pattern uses another slot, so the command must run across slots. */
   | { readonly kind: 'cross-slot' }
   /** A command across slots needs records that its transaction has not acquired. */

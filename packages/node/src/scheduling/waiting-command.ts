@@ -19,7 +19,6 @@ export const WAIT_REASONS = [
   'long-run',
   'preparation',
   'transaction',
-  'format-upgrade',
   'pause',
   'sender',
 ] as const;

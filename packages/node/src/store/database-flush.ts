@@ -1,7 +1,7 @@
 /**
  * Deletes all keys of some databases, on a standalone node or at the leader of an unsharded database
  * (`docs/internals/flushes.md`). A small database gets a tombstone for each key, in one log entry. A larger one gets
- * flush marks, or, while the ring does not allow those, tombstones in many entries.
+ * flush marks, or, on a ring with too many partitions for those, tombstones in many entries.
  *
  * Commands for these databases wait behind a barrier (`key-lock.ts`) meanwhile, so they see all keys or none. The
  * barrier also stops commands across slots, and the flush begins when their intents have been resolved.
@@ -52,16 +52,12 @@ export class DatabaseFlush {
   readonly #deps: Deps;
   readonly #host: DatabaseFlushHost;
   readonly #databases: readonly number[];
-  /** Stops the commands of `#blocked`. It is closed if the node stops or loses the leadership, which ends the flush. */
+  /** It is closed if the node stops or loses the leadership, which ends the flush. */
   readonly #barrier: KeyLock;
-  /** The databases whose commands the barrier stops. */
-  readonly #blocked: number[] = [];
-  /** The ring's attempt to allow flush marks, if commands continue during it. */
-  readonly #upgrade: Promise<void> | undefined;
   /** The log batch of each recent batch of deletes, oldest first. */
   readonly #uncommitted: number[] = [];
 
-  /** Commands wait until `run` has ended: from now on, or from the end of a format upgrade that the flush needs. */
+  /** Commands wait until `run` has ended. */
   constructor(deps: Deps, host: DatabaseFlushHost, databases: readonly number[]) {
     this.#deps = deps;
     this.#host = host;
@@ -69,9 +65,7 @@ export class DatabaseFlush {
     this.#databases = databases.filter(
       (db) => deps.engine.valueCount(db) > 0 || deps.recordStore.keepsSiblings(db) || this.#isLocked(db),
     );
-    this.#upgrade = this.#beginUpgrade();
-    if (this.#upgrade === undefined) this.#blocked.push(...this.#databases);
-    this.#barrier = deps.keyLocks.openBarrier(host.partition, this.#blocked);
+    this.#barrier = deps.keyLocks.openBarrier(host.partition, this.#databases);
   }
 
   /**
@@ -82,25 +76,11 @@ export class DatabaseFlush {
     try {
       // Let the command that asked for the flush return first, because the batches are not part of its log entry.
       await Promise.resolve();
-      if (this.#upgrade !== undefined) {
-        await this.#upgrade;
-        if (this.#barrier.end !== undefined) return false;
-        this.#blocked.push(...this.#databases);
-      }
       for (const db of this.#databases) if (!(await this.#flush(db))) return false;
       return this.#barrier.end === undefined;
     } finally {
       this.#barrier.close('released');
     }
-  }
-
-  /** Only one flush lets commands continue. Otherwise any number of flushes could write their marks in one turn. */
-  #beginUpgrade(): Promise<void> | undefined {
-    const { engine, keyLocks, limits, recordStore } = this.#deps;
-    const { partition } = this.#host;
-    if (partition === undefined || keyLocks.barrierIn(partition) !== undefined) return undefined;
-    const isLarge = this.#databases.some((db) => engine.valueCount(db) > limits.flushKeys);
-    return isLarge ? recordStore.pendingFormats.transactions?.attemptIfPossible() : undefined;
   }
 
   #isLocked(db: number): boolean {
@@ -122,14 +102,13 @@ export class DatabaseFlush {
   }
 
   async #flush(db: number): Promise<boolean> {
-    const { engine, flushMarkWriter, limits, recordStore } = this.#deps;
+    const { engine, flushMarkWriter, limits } = this.#deps;
     const isLast = db === this.#databases.at(-1);
     if (this.#isLocked(db)) await this.#drain(db);
     const end = engine.valueCount(db) > limits.flushKeys ? 'large' : await this.#deleteKeys(db, isLast, true);
     if (end !== 'large') return end;
     // Flushes that have waited for one another would otherwise all write their marks in the same turn.
     await engine.pause();
-    await recordStore.pendingFormats.transactions?.attemptIfPossible();
     if (!flushMarkWriter.isAllowed) return (await this.#deleteKeys(db, isLast, false)) === true;
     const work = (): void => flushMarkWriter.write(slotGroupsOfPart(db, 0, 0), this.#host.partition);
     return this.#barrier.end === undefined && this.#host.write(db, work, isLast);

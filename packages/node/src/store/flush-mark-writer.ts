@@ -33,12 +33,9 @@ export class FlushMarkWriter {
     this.#deps = deps;
   }
 
-  /** False until all members know marks, and on a ring with more partitions than slot groups. */
+  /** False on a ring with more partitions than slot groups. */
   get isAllowed(): boolean {
-    const { backgroundWriter, recordStore } = this.#deps;
-    return (
-      recordStore.pendingFormats.transactions === undefined && backgroundWriter.scope.partitions.bits <= SLOT_GROUP_BITS
-    );
+    return this.#deps.backgroundWriter.scope.partitions.bits <= SLOT_GROUP_BITS;
   }
 
   /**

@@ -39,7 +39,6 @@ import { StoredCollections, type StoredCollectionsDeps } from './collections/sto
 import { StoredPages } from './collections/stored-pages.ts';
 import { WatchStampAliases } from './collections/watch-stamp-aliases.ts';
 import { ExpiredKeyAccessReporter } from './expired-key-access-reporter.ts';
-import type { PendingFormats } from './pending-formats.ts';
 import { KeyWriteSignal } from './key-write-signal.ts';
 import { PurgedTombstones } from './purged-tombstones.ts';
 import { RecordMerger } from './record-merger.ts';
@@ -92,7 +91,6 @@ export class RecordStore {
   readonly clockSaver: ExpiryClockSaver;
   readonly purged: PurgedTombstones;
   readonly pages: StoredPages;
-  readonly pendingFormats: PendingFormats = {};
   readonly garbage: GarbageQueue = new GarbageQueue();
   readonly stampAliases: WatchStampAliases = new WatchStampAliases();
   readonly collections: StoredCollections;
@@ -119,7 +117,7 @@ export class RecordStore {
     this.purged = new PurgedTombstones(deps);
     const patcher = new InPlaceRecordPatcher(engine, this.running);
     this.pages = new StoredPages(engine, this, patcher, identity.actor);
-    this.collections = new StoredCollections(deps, this.pages, this.pendingFormats, identity.actor);
+    this.collections = new StoredCollections(deps, this.pages, identity.actor);
     this.writeSetBug = deps.writeSetBug;
     this.#stamps = stamps;
     this.#clock = deps.clock;

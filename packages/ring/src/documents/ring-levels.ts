@@ -13,6 +13,7 @@ import {
   unmetRequirement,
 } from '@torc/node/levels/default-levels';
 import { exchangeInRing, type SharedDocumentExchange } from './shared-document-exchange.ts';
+import { awaitFormats } from '../membership/agreed-formats.ts';
 import type { RefusedTopologyChange } from '../membership/change-results.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 
@@ -20,7 +21,7 @@ const REPLY_MS = 2000;
 const STARTUP_READ_MS = 1000;
 
 type Deps = PickNodeDependencies<'clock' | 'engine' | 'peers' | 'probe' | 'ring'> & {
-  readonly node: Pick<NodeParts, 'levels' | 'recordStore'>;
+  readonly node: Pick<NodeParts, 'levels'>;
 };
 
 export class RingLevels {
@@ -93,9 +94,7 @@ export class RingLevels {
 
   /** A member of release 0.6 could not read the document, and would lose all levels in it. */
   async #allowSloppy(): Promise<RefusedTopologyChange | undefined> {
-    const { pendingFormats } = this.#deps.node.recordStore;
-    await pendingFormats.sloppy?.attempt();
-    const obstacle = pendingFormats.sloppy?.obstacle;
+    const obstacle = await awaitFormats(this.#deps, 7);
     if (obstacle === undefined) return undefined;
     return { refused: 'unavailable', message: `a database cannot have the level sloppy yet, because ${obstacle}` };
   }

@@ -6,7 +6,6 @@
  * serves no page of that database.
  */
 import { DiskError } from '@torc/base/errors';
-import { allowsFeeds } from '@torc/cluster/format-upgrades';
 import { hasNewGeneration } from '@torc/cluster/topology/forks';
 import { hasUncheckedReplicas } from '@torc/cluster/topology/out-of-service';
 import type { Topology } from '@torc/cluster/topology/topology';
@@ -39,7 +38,7 @@ export class FeedRenewal {
     let known = ring.topology;
     // The loss is noted again after the adoption, because an earlier renewal may precede the loss itself.
     ring.onChange((topology) => {
-      if (allowsFeeds(topology) && admitsLoss(known, topology)) noteLostWritesForFeeds(node.engine);
+      if (admitsLoss(known, topology)) noteLostWritesForFeeds(node.engine);
       known = topology;
     });
     peers.handlers.onRound(() => {
@@ -62,9 +61,9 @@ export class FeedRenewal {
   }
 
   async #renewAll(): Promise<void> {
-    const { clock, node, ring } = this.#deps;
+    const { clock, node } = this.#deps;
     const loss = this.#loss;
-    const databases = allowsFeeds(ring.topology) || node.feeds.any ? node.buckets.map(({ db }) => db) : [];
+    const databases = node.buckets.map(({ db }) => db);
     const renew = async (db: number): Promise<void> => {
       if ((await this.#renew(db, clock.monotonicMs() + ATTEMPT_MS)) === undefined) this.#covered.set(db, loss);
     };

@@ -1,8 +1,10 @@
 /** Edits and reads a database's change feed through the leaders of its partitions (`docs/internals/change-feed.md`). */
 import { SLOT_GROUP_BITS, slotGroupOf } from '@torc/base/position';
+import { MIN_PROTOCOL } from '@torc/base/protocol';
 import { POSITIONS_PER_SLOT_GROUP, slotGroupsOfPart } from '@torc/storage/flush-marks/mark';
 import { runInBackground } from '@torc/storage/background-errors';
 import type { FeedEdit, FeedQuery, FeedShare, ReadFeedReply } from '@torc/wire/peer/feed-messages';
+import { awaitFormats } from '../membership/agreed-formats.ts';
 import { type RejectedOutcome, rejectedOutcome } from '../outcome.ts';
 import { refusalReply, type ReplyBody, type RequestBody } from '../peers/peer-request.ts';
 import type { PageDeps, PageSources } from '../scan/page-sources.ts';
@@ -44,6 +46,9 @@ export class RingFeeds {
         'unsupported',
         `a ring with more than ${2 ** SLOT_GROUP_BITS} partitions cannot have a feed`,
       );
+    // A member of release 0.5, which a member of 0.6 accepts as a peer, would not maintain the feed.
+    const obstacle = edit.action === 'start' ? await awaitFormats(this.#deps, MIN_PROTOCOL) : undefined;
+    if (obstacle !== undefined) return rejectedOutcome('unavailable', obstacle);
     const positions = edit.action === 'renew' ? { to: POSITIONS_PER_SLOT_GROUP - 1 } : {};
     const read = { bucket, ...positions, level: 'strict', deadlineMs } as const;
     const replies = await this.#sources.askAll(read, (share) => ({ kind: 'edit-feed', ...share, ...edit }));

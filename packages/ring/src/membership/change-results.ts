@@ -22,7 +22,7 @@ export interface RefusedTopologyChange {
 }
 
 export interface TopologyEditApi {
-  /** Proposes an edit, upgrading the topology format if needed. `change` may be retried, so it must be idempotent. */
+  /** Proposes an edit. `change` may be retried, so it must be idempotent. */
   edit(change: TopologyChange): Promise<RefusedTopologyChange | undefined>;
 }
 

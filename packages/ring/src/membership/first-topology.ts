@@ -54,8 +54,6 @@ export interface FirstTopologyOptions {
   readonly unsharded?: readonly number[];
   /** Whether to write `GROWTH_LABEL`. Database 0 must then be among `unsharded`. */
   readonly hasGrowthLabel?: boolean;
-  /** Whether all members are known to run this release, so that the ring can store collections from the start. */
-  readonly isOneRelease?: boolean;
 }
 
 /**
@@ -72,7 +70,6 @@ export function firstTopology(
     replicas = DEFAULT_REPLICAS,
     unsharded = [],
     hasGrowthLabel = false,
-    isOneRelease = false,
   }: FirstTopologyOptions = {},
 ): Topology {
   const [first, ...others] = members
@@ -98,7 +95,7 @@ export function firstTopology(
   topology = setVoters(topology, isDefault ? pickOddNumberOfVoters(actors) : spreadVoters(apart, new Set(actors)));
   topology = changeReplicas(topology, replicaEditsOf(topology, planReplicas(topology)));
   // A sole founder may bring collections from its time as a standalone node.
-  if (isOneRelease || others.length === 0 || unsharded.length > 0) topology = { ...topology, allowsCollections: true };
+  if (others.length === 0 || unsharded.length > 0) topology = { ...topology, allowsCollections: true };
   if (unsharded.length === 0 && isDefault) return topology;
   const addressed = topology.members.map((member) => ({ ...member, ...members.find(({ id }) => id === member.id) }));
   if (unsharded.length === 0) return { ...withTargetPlacement(topology), members: addressed, allowsCollections: true };

@@ -146,9 +146,8 @@ export class TopologyEditor implements TopologyChangeProposer {
     const isTime = ({ members }: Topology): boolean => members.every(({ actor }) => canVote(actor));
     if (!isTime(ring.topology)) return;
     const author = { by: ring.self?.id ?? '', wallMs: clock.wallMs() };
-    // Every peer stores collections, so the same change allows them.
     const handOver: TopologyChange = (now) =>
-      isTime(now) ? withHistoryEntry(now, withNextEpoch(now, { allowsCollections: true }), author) : undefined;
+      isTime(now) ? withHistoryEntry(now, withNextEpoch(now, {}), author) : undefined;
     this.#isHandingOver = true;
     void runInBackground(
       clock,

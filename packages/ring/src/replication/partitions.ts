@@ -29,7 +29,6 @@ import {
   UNSHARDED_PLACEMENT_CLASS,
 } from '@torc/cluster/topology/topology';
 import { type SlotId, slotIdAt } from '@torc/cluster/transactions/messages';
-import { allowsTransactions } from '@torc/cluster/transactions/topology-format';
 import {
   readBucketFromKeyPrefix,
   databaseOfBucket,
@@ -59,8 +58,6 @@ export class Partitions {
   /** Each group of sharded databases with the same replication settings has 2^`bits` partitions. */
   readonly bits: number;
   readonly databases: readonly number[];
-  /** Whether the voters have allowed commands across slots. */
-  readonly allowsTransactions: boolean;
   /**
    * The buckets of all databases, in ascending order. Those for transactions, flush marks and feeds are always
    * included, because a replica can receive such a record before the topology that allows it.
@@ -82,7 +79,6 @@ export class Partitions {
   constructor(topology: Topology) {
     this.bits = topology.partitionBits;
     this.databases = topology.buckets.map(({ db }) => db);
-    this.allowsTransactions = allowsTransactions(topology);
     this.buckets = this.databases.flatMap(bucketsOfDatabase).sort((a, b) => a - b);
     this.attempt = pendingShardingLayoutSwitchOf(topology);
     this.#rangeBits = targetPartitionBits(topology);

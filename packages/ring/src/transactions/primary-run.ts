@@ -14,22 +14,25 @@
  * 7. If a command needs several slices of steps, the short deadline is extended by twice the time that it took to reach
  *    its furthest step, which allows for one more attempt. An attempt that gets no further does not extend it.
  * 8. A final reply may wait for its turn on a watched key. The command then holds nothing, and can no longer fail.
- * 9. Nothing is prepared before the ring allows transactions. A read stores nothing, so it does not wait for that.
+ * 9. Nothing is prepared before the topology allows transactions, because members of release 0.6 back up single
+ *    partitions until then. A read stores nothing, so it does not wait for that.
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
+import { MIN_PROTOCOL } from '@torc/base/protocol';
+import { MIN_FORMAT_FOR_TRANSACTIONS } from '@torc/cluster/topology/topology';
 import { databaseOfSlot, type Refused, type SlotId } from '@torc/cluster/transactions/messages';
 import { type SendToSlot, Transaction, TRANSACTION_ABORTED } from '@torc/cluster/transactions/transaction';
 import type { NodeParts } from '@torc/node/node-parts';
 import { keyNameOf } from '@torc/node/store/slot-locks';
-import type { PendingFormat } from '@torc/node/store/pending-formats';
 import { sleep } from '@torc/node/time/sleep';
-import type { Peers } from '../peers/peers.ts';
+import { NOT_UPGRADED, obstacleToFormats } from '../membership/agreed-formats.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import type { RoutedRequest } from '../request.ts';
 import type { ResultKind, WithdrawalScope } from '../routing/command-codec.ts';
 import type { ForwardedRequest } from '../routing/forwarded-request.ts';
 import type { TransactionExecutor } from '../routing/transaction-handler.ts';
+import type { PickNodeDependencies } from '../shared-parts.ts';
 import { AcquiredRecords, type AcquiredRecordsDeps } from './acquired-records.ts';
 import type { AdmissionQueue, AdmissionTicket } from './admission-queue.ts';
 import { OUTCOME_ENCODING } from './codec.ts';
@@ -56,7 +59,7 @@ export interface TransactionCounts {
   failed: number;
 }
 
-export interface PrimaryRunDeps {
+export interface PrimaryRunDeps extends PickNodeDependencies<'peers' | 'ring'> {
   readonly node: Pick<
     NodeParts,
     | 'advice'
@@ -82,7 +85,6 @@ export interface PrimaryRunDeps {
   readonly open: Map<string, Transaction>;
   readonly admission: AdmissionQueue;
   readonly watchTurns: WatchTurns;
-  readonly peers: Pick<Peers, 'check' | 'handlers' | 'isDown'>;
   partitions(): Partitions;
   pauseOf(db: number): Promise<undefined> | undefined;
   uniqueId(): string;
@@ -139,7 +141,8 @@ export class PrimaryRun {
   async run(): Promise<void> {
     const { counts, node, open, watchTurns } = this.#deps;
     if (this.#command.watchedKey !== undefined) watchTurns.onArrival(this.#command.watchedKey);
-    if (this.request.writes && this.#pendingFormat !== undefined) await this.#awaitUpgrade();
+    while (this.request.writes && !this.#mayPrepare && !this.#hasEnded)
+      await sleep(node.ports.clock, CHECK_INTERVAL_MS);
     while (!this.#hasEnded) {
       if (this.#ticket.state !== 'admitted') {
         const turn = this.#enterAdmission();
@@ -164,7 +167,7 @@ export class PrimaryRun {
       counts.conflicts += 1;
       node.ports.probe.reached('transaction: restarted');
       // If this node leads all the slots, an attempt may need no I/O, and would otherwise never yield the turn.
-      await sleep(node.ports.clock, this.#pendingFormat === undefined ? 1 : CHECK_INTERVAL_MS);
+      await sleep(node.ports.clock, this.#mayPrepare ? 1 : CHECK_INTERVAL_MS);
       await this.#awaitLayoutChange(transaction.participants);
     }
   }
@@ -264,15 +267,8 @@ export class PrimaryRun {
     this.#deps.admission.stall(this.#ticket, (key) => key.startsWith(admissionKey(slot, '')));
   }
 
-  get #pendingFormat(): PendingFormat | undefined {
-    return this.#deps.node.recordStore.pendingFormats.transactions;
-  }
-
-  async #awaitUpgrade(): Promise<void> {
-    while (!this.#hasEnded && this.#pendingFormat !== undefined) {
-      await this.#pendingFormat.attempt();
-      if (this.#pendingFormat !== undefined) await sleep(this.#deps.node.ports.clock, CHECK_INTERVAL_MS);
-    }
+  get #mayPrepare(): boolean {
+    return this.#deps.ring.topology.formatNumber >= MIN_FORMAT_FOR_TRANSACTIONS;
   }
 
   /**
@@ -291,9 +287,9 @@ export class PrimaryRun {
   }
 
   #timeout(): Refused {
-    const pending = this.#pendingFormat;
-    if (pending === undefined) return TIMED_OUT;
-    return refused('unavailable', `this ring does not allow commands across slots yet, because ${pending.obstacle}`);
+    if (this.#mayPrepare) return TIMED_OUT;
+    const obstacle = obstacleToFormats(this.#deps, MIN_PROTOCOL) ?? NOT_UPGRADED;
+    return refused('unavailable', `this ring does not allow commands across slots yet, because ${obstacle}`);
   }
 
   #reserve(transaction: Transaction, bytes: number): void {
@@ -398,11 +394,8 @@ export class PrimaryRun {
       admission.succeed(this.#ticket, node.ports.clock.monotonicMs());
       return this.#answerAfter(hasLost && watchedKey !== undefined ? watchTurns.onLoss(watchedKey) : undefined, reply);
     }
-    if (this.#pendingFormat !== undefined) {
-      // A read has found an expired key. The next attempt can delete it, or finds that its leader has done so.
-      void this.#pendingFormat.attemptIfPossible();
-      throw TRANSACTION_ABORTED;
-    }
+    // A read has found an expired key. A later attempt can delete it, or finds that its leader has done so.
+    if (!this.#mayPrepare) throw TRANSACTION_ABORTED;
     this.#requireOwnLock(transaction);
     records.warnOfStall();
     let writtenBytes = 0;

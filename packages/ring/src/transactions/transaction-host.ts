@@ -9,7 +9,6 @@ import { requestIdText } from '@torc/cluster/replication/request-log';
 import { databaseOfSlot } from '@torc/cluster/transactions/messages';
 import type { Transaction } from '@torc/cluster/transactions/transaction';
 import { runInBackground } from '@torc/storage/background-errors';
-import { transactionBucketOf } from '@torc/storage/key';
 import type { NodeParts } from '@torc/node/node-parts';
 import { sleep } from '@torc/node/time/sleep';
 import { AdmissionQueue } from './admission-queue.ts';
@@ -35,7 +34,7 @@ import { WatchTurns } from './watch-turns.ts';
 export interface TransactionHostDeps
   extends TransactionHandlerDeps,
     Pick<StepHandlerDeps, 'load'>,
-    Pick<PrimaryRunDeps, 'peers'> {
+    Pick<PrimaryRunDeps, 'peers' | 'ring'> {
   readonly node: Pick<
     NodeParts,
     | 'advice'
@@ -75,7 +74,7 @@ export class TransactionHost implements TransactionHandler {
   #timer: Timer | undefined;
 
   constructor(deps: TransactionHostDeps) {
-    const { bootId, destinationOf, executor, load, node, partitions, pauseOf, peers, run, runner } = deps;
+    const { bootId, destinationOf, executor, load, node, partitions, pauseOf, peers, ring, run, runner } = deps;
     const uniqueId = (): string =>
       requestIdText({ node: node.identity.actor, boot: bootId, count: (this.#idCount += 1) });
     const records = new StoredRecords(node);
@@ -89,6 +88,7 @@ export class TransactionHost implements TransactionHandler {
     this.#deps = {
       node,
       peers,
+      ring,
       executor,
       messenger,
       participant,
@@ -196,12 +196,11 @@ export class TransactionHost implements TransactionHandler {
   }
 
   onElected(partition: number): void {
-    if (this.#mayHaveRecords()) this.#deps.node.recordStore.slotLocks.setUnloaded(partition, true);
+    this.#deps.node.recordStore.slotLocks.setUnloaded(partition, true);
   }
 
   onTermStart(partition: number): void {
     const { slotLocks } = this.#deps.node.recordStore;
-    if (!slotLocks.unloaded.has(partition) && !this.#mayHaveRecords()) return;
     this.onTermEnd((other) => other === partition);
     slotLocks.setUnloaded(partition, true);
     this.#load(partition);
@@ -233,13 +232,6 @@ export class TransactionHost implements TransactionHandler {
     this.onTermEnd(() => true);
     for (const partition of partitions) slotLocks.setUnloaded(partition, true);
     for (const queue of slotLocks.unloaded.values()) queue.update('in-doubt');
-  }
-
-  /** A replica can receive an intent before the topology that allows it. Counts are exact except after a salvage. */
-  #mayHaveRecords(): boolean {
-    const { allowsTransactions, databases } = this.#deps.partitions();
-    const { engine } = this.#deps.node;
-    return allowsTransactions || databases.some((db) => engine.valueCount(transactionBucketOf(db)) !== 0);
   }
 
   #returnsIfUnloaded(request: ForwardedRequest): boolean {

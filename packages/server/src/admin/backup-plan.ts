@@ -49,7 +49,7 @@ export interface BackupPlan {
   readonly hints: Readonly<Record<string, number>>;
   /** The members that did not report their hints. */
   readonly unreachable: readonly string[];
-  /** Whether the ring runs commands across slots, so that its shares must be read from a joint snapshot. */
+  /** True for a ring, unless the member has release 0.6 and the ring has not run a command across slots. */
   readonly needsJointSnapshot?: boolean;
   /** As the asked node knows it. */
   readonly unfinishedRestore?: UnfinishedRestore | undefined;
@@ -72,7 +72,7 @@ export function ringExportPlan(node: TorcNode, host: ServerRingAccess, isTls: bo
     clusterId: host.ring.clusterId,
     others: ring.others.flatMap((actor) => clientAddressOf(host, actor, isTls) ?? []),
     shares: shares.filter(({ databases }) => databases.length > 0),
-    needsJointSnapshot: leaders.partitions.allowsTransactions,
+    needsJointSnapshot: true,
   };
 }
 

@@ -1,15 +1,13 @@
 /** The parts of TORC.BACKUP and TORC.EXPORT that take and free snapshots, and route the requests for them. */
 import { randomUUID } from 'node:crypto';
-import type { Level } from '@torc/base/consistency-level';
 import { jsonOrErrorReply } from '@torc/commands/admin/ring/json-reply';
 import { SYNTAX_ERROR } from '@torc/commands/args';
 import type { Call } from '@torc/commands/call';
 import { renderError } from '@torc/commands/render';
 import { copyCallArgsWithSession, forwardToRingPosition } from '@torc/commands/routing/forward';
-import { memberOf } from '@torc/control/member';
+import { memberOf, type RingMember } from '@torc/control/member';
 import type { TorcNode } from '@torc/node/node';
 import type { HeldSnapshots } from '@torc/ring/backup/held-snapshots';
-import { mayHaveRunTransactions } from '@torc/ring/backup/transaction-traces';
 import { JointSnapshotError } from '@torc/ring/transactions/joint-snapshot';
 import { EngineKey } from '@torc/storage/key';
 import { backupPartitionName, backupPartitionOf } from '../backup/backup-partition.ts';
@@ -28,7 +26,6 @@ import type { ServerRingAccess } from './server-ring-access.ts';
 export const POSITION_SYNTAX = 'database:integer position:integer';
 export const BATCH_SYNTAX: string = `${POSITION_SYNTAX} snapshot batch:integer`;
 export const BAD_POSITION = 'ERR invalid database or ring position';
-const NO_JOINT_SNAPSHOTS = 'only a ring that runs commands across slots takes joint snapshots';
 const SNAPSHOT_ID_CHARS = 64;
 
 export const SNAPSHOT_SUBCOMMANDS: Readonly<Record<'snapshot' | 'keep' | 'close', ServerSubcommand>> = {
@@ -36,15 +33,11 @@ export const SNAPSHOT_SUBCOMMANDS: Readonly<Record<'snapshot' | 'keep' | 'close'
     summary: 'Takes a joint snapshot of all partitions, and returns the node and the id of each part, as JSON.',
     complexity: 'O(P) with P partitions',
     syntax: '[TLS]',
-    run: ({ reply }) => reply.error(`ERR ${NO_JOINT_SNAPSHOTS}`),
+    run: ({ reply }) => reply.error('ERR only a ring takes joint snapshots'),
     async onRing(call, _, host) {
       if (isTlsMisspelt(call)) return renderError(SYNTAX_ERROR);
-      const member = memberOf(call.node);
-      // The client may have learned of the ring's format from a member that knows a newer topology.
-      if (member?.leaders.partitions.allowsTransactions !== true)
-        return renderError(`${TRY_AGAIN_ERROR_CODE} ${NO_JOINT_SNAPSHOTS}`);
       try {
-        return jsonOrErrorReply(await jointSnapshotPlan(member, host, wantsTls(call)));
+        return jsonOrErrorReply(await jointSnapshotPlan(memberOf(call.node) as RingMember, host, wantsTls(call)));
       } catch (error) {
         if (!(error instanceof JointSnapshotError)) throw error;
         return renderError(`${TRY_AGAIN_ERROR_CODE} ${error.message}`);
@@ -91,13 +84,10 @@ export function planHandlers(
   };
 }
 
-/** Runs OPEN: takes a snapshot of the call's partition, unless that could have half of a command across slots. */
-export function openPartition(call: ServerCommandCall, read?: ReadShare): void {
-  const { engine } = call.node;
-  const member = memberOf(call.node);
-  if (member !== undefined && mayHaveRunTransactions(engine, member.leaders.partitions, call.origin.partition))
-    return call.reply.error(NEEDS_JOINT_SNAPSHOT_ERROR);
-  const share = backupPartitionOf(call.node, call.origin.partition);
+/** Runs OPEN on a standalone node. In a ring, a snapshot of one partition could have half of a command across slots. */
+export function openStandalone(call: ServerCommandCall, read?: ReadShare): void {
+  if (memberOf(call.node) !== undefined) return call.reply.error(NEEDS_JOINT_SNAPSHOT_ERROR);
+  const share = backupPartitionOf(call.node, 0);
   const id = randomUUID();
   call.server.backups.snapshots.open(id, share, read);
   call.waitForAll();
@@ -105,7 +95,7 @@ export function openPartition(call: ServerCommandCall, read?: ReadShare): void {
 }
 
 /** Routes a subcommand by the database and the position in its first two arguments. */
-export function atLeader(level: Level): Partial<ServerSubcommand> {
+export function atLeader(): Partial<ServerSubcommand> {
   return {
     isHintable: false,
     isForwarded: () => true,
@@ -114,7 +104,7 @@ export function atLeader(level: Level): Partial<ServerSubcommand> {
       const [place] = placeKeys(call);
       if (place === undefined)
         return forwarder.sink.settle(renderError(BAD_POSITION), 0, copyCallArgsWithSession(call));
-      forwardToRingPosition(call, ringHost, forwarder, place, level);
+      forwardToRingPosition(call, ringHost, forwarder, place, 'quorum');
     },
   };
 }
@@ -124,7 +114,7 @@ export function atSnapshot(): Partial<ServerSubcommand> {
   const isForwarded = (call: Call): boolean =>
     !(call as ServerCommandCall).server.backups.snapshots.has(snapshotId(call)) &&
     heldSnapshotsOf(call)?.has(snapshotId(call)) !== true;
-  return { ...atLeader('quorum'), isForwarded };
+  return { ...atLeader(), isForwarded };
 }
 
 function heldSnapshotsOf({ node }: Call): HeldSnapshots | undefined {

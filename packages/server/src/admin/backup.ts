@@ -24,7 +24,7 @@ import {
   atSnapshot,
   BAD_POSITION,
   BATCH_SYNTAX,
-  openPartition,
+  openStandalone,
   placeKeys,
   POSITION_SYNTAX,
   SNAPSHOT_SUBCOMMANDS,
@@ -68,12 +68,10 @@ export const torcBackupCommand: ServerContainerCommand = {
     },
     keep: { ...SNAPSHOT_SUBCOMMANDS.keep, since: '0.4.0' },
     open: {
-      summary: 'Takes a snapshot of a partition, and returns its id and its key range once its writes are committed.',
+      summary: 'Takes a snapshot of a standalone node, and returns its id and its key range once it is durable.',
       syntax: POSITION_SYNTAX,
-      // At `strict`, the reply waits until a majority has acknowledged an append that follows the snapshot. The
-      // snapshot then has every committed write, and none that a later leader could roll back.
-      ...atLeader('strict'),
-      run: (call) => openPartition(call),
+      places: placeKeys,
+      run: (call) => openStandalone(call),
     },
     digests: {
       summary: 'Returns the digests of a batch of entries, their number and size, 1 if it is the last, and key counts.',
@@ -138,7 +136,7 @@ export const torcBackupCommand: ServerContainerCommand = {
       summary: 'Writes entries of a backup into one partition, and returns a token if a collection is unfinished.',
       complexity: 'O(N)',
       syntax: `${POSITION_SYNTAX} <KEEP | REPLACE> entries ...`,
-      ...atLeader('quorum'),
+      ...atLeader(),
       opensCollections: true,
       places: restoredKeys,
       run: restore,

@@ -3,13 +3,15 @@
  * Redis's serialization. Unlike TORC.BACKUP it is an ordinary read, which returns only the keys that its user may read.
  */
 import { randomUUID } from 'node:crypto';
-import type { Level } from '@torc/base/consistency-level';
 import type { AclUserWithRights, KeyFilter } from '@torc/commands/acl/rights';
 import { KEY_READ_PERMISSION } from '@torc/commands/acl/user';
 import { argText, type CommandArgs, SYNTAX_ERROR } from '@torc/commands/args';
+import type { Call } from '@torc/commands/call';
+import type { CommandForwardingContext } from '@torc/commands/command';
 import { ExportReader } from '@torc/commands/dump/export-reader';
 import { CommandAborted } from '@torc/commands/errors';
 import { renderError } from '@torc/commands/render';
+import type { RingAccess } from '@torc/commands/ring-access';
 import { copyCallArgsWithSession } from '@torc/commands/routing/forward';
 import { replyFromLeaderResult } from '@torc/commands/routing/reply-from-leader-result';
 import { sendRequestsToLeaders } from '@torc/commands/routing/send';
@@ -27,7 +29,7 @@ import {
   atSnapshot,
   BAD_POSITION,
   BATCH_SYNTAX,
-  openPartition,
+  openStandalone,
   placeKeys,
   POSITION_SYNTAX,
   SNAPSHOT_SUBCOMMANDS,
@@ -57,7 +59,8 @@ export const torcExportCommand: ServerContainerCommand = {
       summary: 'Like OPEN, for a partition of a joint snapshot.',
       syntax: `${POSITION_SYNTAX} snapshot ${OPTIONS_SYNTAX}`,
       ...atSnapshot(),
-      ...asUser('quorum', 5),
+      ...withDatabaseList(5),
+      forward: forwardAsUser,
       run(call): void {
         const [place] = placeKeys(call);
         if (place === undefined) return call.reply.error(BAD_POSITION);
@@ -68,14 +71,13 @@ export const torcExportCommand: ServerContainerCommand = {
     },
     keep: SNAPSHOT_SUBCOMMANDS.keep,
     open: {
-      summary: 'Takes a snapshot of a partition for a list of its databases, and returns its id and its key range.',
+      summary:
+        'Takes a snapshot of a standalone node for a list of its databases, and returns its id and its key range.',
       syntax: `${POSITION_SYNTAX} ${OPTIONS_SYNTAX}`,
-      isHintable: false,
-      isForwarded: () => true,
-      ...asUser('strict', 4),
+      ...withDatabaseList(4),
       run(call): void {
         if (placeKeys(call).length === 0) return call.reply.error(BAD_POSITION);
-        openPartition(call, readerOf(call, 'torc.export|open', 4));
+        openStandalone(call, readerOf(call, 'torc.export|open', 4));
       },
     },
     read: {
@@ -93,8 +95,8 @@ export const torcExportCommand: ServerContainerCommand = {
   },
 };
 
-/** Routes a subcommand like `atLeader`, and sends its user's permissions along. `listArg` has its databases. */
-function asUser(level: Level, listArg: number): Partial<ServerSubcommand> {
+/** Describes a subcommand whose argument `listArg` has its databases. */
+function withDatabaseList(listArg: number): Partial<ServerSubcommand> {
   return {
     databases: (args) => databasesIn(args, listArg) ?? [],
     // The snapshot must wait for a flush of any of the databases.
@@ -104,26 +106,24 @@ function asUser(level: Level, listArg: number): Partial<ServerSubcommand> {
           .filter((db) => call.node.buckets.some((one) => one.db === db))
           .map((db) => Object.assign(new EngineKey().pointAt(db, NO_BYTES, 0, 0), { position })),
       ),
-    forward(call, { leaders, ring }, { sink }): void {
-      const caller = copyCallArgsWithSession(call);
-      const [place] = placeKeys(call);
-      if (place === undefined) return sink.settle(renderError(BAD_POSITION), 0, caller);
-      const rangeId = leaders.rangeIdAt(place.bucket, place.position);
-      if (rangeId === undefined) return sink.settle(renderError(unroutableError(leaders, place.bucket)), 0, caller);
-      const account = scriptAclAccountOf(call);
-      const body = encodeWholeDatabaseCall(
-        call.args,
-        place.bucket,
-        account && call.server.scripts.callers.encode(account),
-      );
-      const deadlineMs = ring.monotonicMs() + ring.options.deadlineMs;
-      const settings = { session: call.session, writes: false, level, deadlineMs };
-      sendRequestsToLeaders(leaders, settings, [{ rangeId, body }], ([outcome]) => {
-        const bytes = replyFromLeaderResult(outcome as RequestOutcome).slice();
-        sink.settle((reply) => reply.raw(bytes), 0, caller);
-      });
-    },
   };
+}
+
+/** Routes a subcommand like `atLeader`, and sends its user's permissions along. */
+function forwardAsUser(call: Call, { leaders, ring }: RingAccess, { sink }: CommandForwardingContext): void {
+  const caller = copyCallArgsWithSession(call);
+  const [place] = placeKeys(call);
+  if (place === undefined) return sink.settle(renderError(BAD_POSITION), 0, caller);
+  const rangeId = leaders.rangeIdAt(place.bucket, place.position);
+  if (rangeId === undefined) return sink.settle(renderError(unroutableError(leaders, place.bucket)), 0, caller);
+  const account = scriptAclAccountOf(call);
+  const body = encodeWholeDatabaseCall(call.args, place.bucket, account && call.server.scripts.callers.encode(account));
+  const deadlineMs = ring.monotonicMs() + ring.options.deadlineMs;
+  const settings = { session: call.session, writes: false, level: 'quorum', deadlineMs } as const;
+  sendRequestsToLeaders(leaders, settings, [{ rangeId, body }], ([outcome]) => {
+    const bytes = replyFromLeaderResult(outcome as RequestOutcome).slice();
+    sink.settle((reply) => reply.raw(bytes), 0, caller);
+  });
 }
 
 function databasesIn(args: CommandArgs, arg: number): number[] | undefined {

@@ -28,7 +28,6 @@ import {
 import type { Call } from '@torc/commands/call';
 import { CommandAborted } from '@torc/commands/errors';
 import { holdReplyUntilReadValueCommits } from '@torc/commands/key-access';
-import { requireCollections } from '@torc/node/store/pending-formats';
 import {
   type BackupEntry,
   PAGED_COLLECTION_ENTRY_KIND,
@@ -88,10 +87,9 @@ export class RestoredEntryWriter {
   }
 
   #beginPages(owner: BackupEntry): void {
-    const { keyspace, node } = this.#call;
+    const { keyspace } = this.#call;
     const { db, key, number: token } = owner;
     if (this.#paged !== undefined) throw new CodecError('a collection has no head');
-    requireCollections(node.pendingFormats);
     const placeholder = keyspace.newCollection(db, key, 0, key.length, ANY_SHAPE);
     const { store } = placeholder.head;
     let identity: CollectionIdAndHashSeed | undefined;

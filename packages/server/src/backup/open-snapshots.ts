@@ -121,7 +121,7 @@ export class OpenSnapshots {
     this.#restartIdleTimer(id, snapshot);
   }
 
-  /** If the reply to OPEN fails, as it does without a majority, no client learns the id by which to free a snapshot. */
+  /** If the reply to OPEN or SHARE is lost, no client learns the id by which to free a snapshot. */
   #closeOldestUnread(): void {
     const [id] = [...this.#open].find(([, snapshot]) => snapshot.isUnread) ?? [];
     if (id === undefined) throw new CommandAborted(`${TRY_AGAIN_ERROR_CODE} too many backups are running`);

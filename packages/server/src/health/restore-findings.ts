@@ -82,7 +82,7 @@ export function restoreWarnings(view: ClusterView): string[] {
   const dropped = droppedIntentTexts(view);
   if (dropped.length > 0) return dropped.map((text) => `${text}: ${REMEDY}`);
   const isRecent = ({ ring, timeMs }: NodeStatus): boolean =>
-    ring?.restored?.allowsCrossSlot === true && timeMs - ring.restored.timeMs < WARNING_MS;
+    ring?.restored !== undefined && timeMs - ring.restored.timeMs < WARNING_MS;
   if (![...view.answers.values()].some((answer) => !(answer instanceof AskError) && isRecent(answer))) return [];
   return [
     'the ring was restored from copies of its members: unless they are from one moment, a command across slots that ran between them may be partly applied; torc backup avoids that',

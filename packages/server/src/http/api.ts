@@ -13,11 +13,11 @@ export function addApiRoutes(
   app: HttpApp,
   table: CommandTable,
   version: string,
-  hasOlderMember = (): boolean => false,
+  needsOldCursors = (): boolean => false,
 ): void {
   addKeyRoutes(app);
   addScanRoute(app);
-  addRangeRoute(app, hasOlderMember);
+  addRangeRoute(app, needsOldCursors);
   addChangesRoute(app);
   addCommandRoutes(app, table);
   registerErrorResponses(app);

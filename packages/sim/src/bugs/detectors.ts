@@ -462,7 +462,11 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'restore-drops-intents': restoring('the copies have a committed command that is not applied everywhere'),
   'spare-replaces-unmerged-copy': restoring('the member with the newest copy starts after the delay for spares'),
   'member-removed-acknowledges': leavingMember,
-  'format-ignores-absent-member': { name: 'upgrade run: strings only', cost: 1, run: runRollingUpgradeWorkload },
+  'format-ignores-absent-member': {
+    name: 'upgrade run: an older member is away',
+    cost: 1,
+    run: runRollingUpgradeWorkload,
+  },
   'hint-carries-head': hintedCollections,
   'string-keeps-collection-type': hintedCollections,
   'tree-of-keys-only': returningFollower,

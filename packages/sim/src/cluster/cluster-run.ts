@@ -125,7 +125,6 @@ export class ClusterRun {
     this.#probe = new SimCoverageAndFaultProbe({
       random: random.fork('probe'),
       cruelty: 0.2,
-      upgradesUnasked: plan.format !== 1,
       planted: options.planted ?? [],
     });
     this.#world = new ClusterWorld({

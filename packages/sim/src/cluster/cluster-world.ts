@@ -25,7 +25,7 @@ import {
   type PlacementClass,
   type Topology,
 } from '@torc/cluster/topology/topology';
-import { withTransactions } from '@torc/cluster/transactions/topology-format';
+import { withFormats } from '@torc/cluster/format-upgrades';
 import { DEFAULT_TREE_SIZE_LIMITS, TINY_TREE_SIZE_LIMITS_FOR_TESTS } from '@torc/collections/pages/tree-size-limits';
 import { DEFAULT_HINT_POLICY, type HintPolicy } from '@torc/ring/hints/hint-policy';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
@@ -314,12 +314,11 @@ export interface ClusterShape {
    * real cluster.
    */
   readonly voters?: number | undefined;
-  /** Use the older topology format, in which one fixed member decides changes instead of the voters. */
-  readonly hasFixedAuthority?: boolean | undefined;
-  /** Start like a ring of an older release, whose topology does not allow collections yet. */
-  readonly predatesCollections?: boolean | undefined;
-  /** Start like a ring that has already run a command across slots. */
-  readonly allowsTransactions?: boolean | undefined;
+  /**
+   * The protocol whose formats the ring has agreed on. With `oldest`, one fixed member decides changes instead of the
+   * voters. With `voting`, it has no formats but that. Default: all formats.
+   */
+  readonly formats?: number | 'oldest' | 'voting' | undefined;
   /** The numbers of the unsharded databases. Default: none. */
   readonly unsharded?: readonly number[] | undefined;
   /** Whether to write `GROWTH_LABEL`, as a default ring does. Database 0 must then be among `unsharded`. */
@@ -330,8 +329,8 @@ export interface ClusterShape {
  * Builds the topology for a cluster of the given shape, with all members active and all replicas placed and complete.
  */
 export function buildInitialTopology(shape: ClusterShape): Topology {
-  const { members, partitionBits, classes, buckets, unsharded = [] } = shape;
-  const formatNumber = shape.hasFixedAuthority === true ? 1 : MIN_FORMAT_FOR_TOPOLOGY_VOTING;
+  const { members, partitionBits, classes, buckets, formats, unsharded = [] } = shape;
+  const formatNumber = formats === 'oldest' ? 1 : MIN_FORMAT_FOR_TOPOLOGY_VOTING;
   const [first, ...others] = members as readonly [NewMember, ...NewMember[]];
   let topology = bootstrap({ clusterId: 'sim', formatNumber, partitionBits, member: first, classes, buckets });
   for (const member of others) {
@@ -339,10 +338,11 @@ export function buildInitialTopology(shape: ClusterShape): Topology {
     topology = changeMember(addMember(topology, member), actor, { state: 'active' });
   }
   const voters = pickOddNumberOfVoters(topology.members.slice(0, shape.voters).map(({ actor }) => actor));
-  if (shape.predatesCollections !== true) topology = { ...topology, allowsCollections: true };
   topology = changeReplicas({ ...topology, voters }, replicaEditsOf(topology, planReplicas(topology)));
-  if (shape.allowsTransactions === true) topology = withTransactions(topology);
-  if (unsharded.length === 0) return topology;
-  const labelled = shape.hasGrowthLabel === true && { labels: [GROWTH_LABEL] };
-  return withShardingLayout({ ...withUnshardedPlacementClass(topology), ...labelled }, unsharded, 'unsharded');
+  if (unsharded.length > 0) {
+    const labelled = shape.hasGrowthLabel === true && { labels: [GROWTH_LABEL] };
+    const placed = { ...withUnshardedPlacementClass(topology), allowsCollections: true as const, ...labelled };
+    topology = withShardingLayout(placed, unsharded, 'unsharded');
+  }
+  return typeof formats === 'string' ? topology : withFormats(topology, formats);
 }

@@ -48,8 +48,7 @@ export function topologyOfPlan(
     ...(keyGroups?.secondDatabase === 'unsharded' ? [KEY_GROUP_DB] : []),
     ...(smallDisks?.isUnsharded === true ? [BALLAST_DB] : []),
   ];
-  if (format !== 1)
-    return firstTopology('sim', members, { buckets, partitionBits, replicas, unsharded, isOneRelease: true });
+  if (format !== 1) return firstTopology('sim', members, { buckets, partitionBits, replicas, unsharded });
   const others = otherCopies === undefined ? [] : [Math.min(otherCopies, members.length)];
   return buildInitialTopology({
     members,
@@ -68,6 +67,7 @@ export function topologyOfPlan(
       })),
     ],
     unsharded,
+    formats: 'voting',
   });
 }
 

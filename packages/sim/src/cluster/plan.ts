@@ -52,8 +52,8 @@ export interface ClusterShapePlan {
   /** How long a member must be down before other members take over its replicas. Default: one minute. */
   readonly spareAfterMs?: number;
   /**
-   * Target for the number of partitions per member. After the first membership change, partitions are split until it is
-   * reached. If omitted, partitions are never split.
+   * Target for the number of partitions per member. Partitions are split until it is reached. If omitted,
+   * partitions are never split.
    */
   readonly partitionsPerMember?: number;
 }

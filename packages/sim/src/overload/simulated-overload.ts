@@ -70,7 +70,6 @@ export async function runSimulatedOverload(
     racks: ['r', 'r', 'r'],
     partitionBits: 4,
     unsharded: plan.isSharded ? [] : [0],
-    allowsTransactions: true,
     // This is the harder case, because a slow leader could turn the backlog into hints.
     levels: SLOPPY_LEVELS,
     overrides: { cpu: SLOW_CPU, diskFaults: {}, node: { engine }, server },

@@ -8,6 +8,8 @@
  * 3. a client that has waited through all faults is not woken by a push, or gets a reply before.
  */
 import type { PlantedBug } from '@torc/base/ports/probe';
+import { doublePartitions } from '@torc/cluster/topology/edits';
+import type { Topology } from '@torc/cluster/topology/topology';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { bytesToText } from '../cluster/buckets.ts';
@@ -45,7 +47,7 @@ export interface BlockingPopResult {
 }
 
 export function runBlockingPopWorkload({ seed, planted = [], faults }: BlockingPopOptions): Promise<BlockingPopResult> {
-  const shape = { racks: ['r', 'r', 'r', 'r'], partitionBits: 2, partitionsPerMember: 2 };
+  const shape = { racks: ['r', 'r', 'r', 'r'], partitionBits: 2 };
   return new BlockingPopWorkload(createSmallRingFixture(seed, 'blocking', { ...shape, planted })).run(faults);
 }
 
@@ -97,7 +99,9 @@ class BlockingPopWorkload {
     else {
       const first = world.members[0] as SimMember;
       const isSplit = (): boolean => world.members.every(({ member }) => member?.leaders.partitions.bits === 3);
-      await world.settle(callMembershipApi(first, (growth) => growth.allowChanges()));
+      const split = (now: Topology): Topology | undefined =>
+        now.partitionBits < 3 ? doublePartitions(now) : undefined;
+      await world.settle(callMembershipApi(first, (api) => api.edit(split)));
       for (let waits = 0; waits < 300 && !isSplit(); waits += 1) await world.pass(50);
       if (!isSplit()) violations.push('the partitions did not split');
     }

@@ -6,7 +6,6 @@
 import type { PlantedBug } from '@torc/base/ports/probe';
 import type { ClusterWorld } from '../cluster/cluster-world.ts';
 import { convergenceProblems } from '../cluster/convergence.ts';
-import { callMembershipApi } from '../cluster/operator.ts';
 import type { SimMember } from '../cluster/sim-member.ts';
 import { UNSYNCED_DATA_LOSS_MODES } from '../disk/loss.ts';
 import type { SimRandom } from '../random.ts';
@@ -68,7 +67,6 @@ class PartitionSplitWorkload {
     const world = this.#world;
     await world.start();
     await world.pass(2500);
-    await world.settle(callMembershipApi(world.members[0] as SimMember, (growth) => growth.allowChanges()));
     const clients = world.members.flatMap((member) => [this.#count(member), this.#hint(member)]);
     for (let bits = BITS.first + 1; bits <= BITS.last; bits += 1) await this.#double(bits, hasFaults);
     await world.pass(200);

@@ -35,7 +35,6 @@ export async function runPurgedWatchedKeyScenario(
     racks: ['r', 'r', 'r'],
     partitionBits: 1,
     cruelty: 0,
-    allowsTransactions: true,
     hintPolicy: { tombstoneGraceMs: GRACE_MS },
   });
   await world.start();

@@ -2,7 +2,12 @@
  * The ring used by the scripted checks for planted bugs: members `a1`, `a2`, … in one data centre, with three replicas
  * per partition.
  */
-import { ClusterWorld, buildInitialTopology, type ClusterWorldOptions } from '../cluster/cluster-world.ts';
+import {
+  type ClusterShape,
+  ClusterWorld,
+  buildInitialTopology,
+  type ClusterWorldOptions,
+} from '../cluster/cluster-world.ts';
 import { SimCoverageAndFaultProbe, type SimCoverageAndFaultProbeOptions } from '../probe.ts';
 import { SimRandom } from '../random.ts';
 
@@ -33,8 +38,7 @@ type Options = Pick<SimCoverageAndFaultProbeOptions, 'always' | 'planted'> &
     /** The numbers of the unsharded databases. */
     readonly unsharded?: readonly number[];
     readonly hasGrowthLabel?: boolean;
-    readonly predatesCollections?: boolean;
-    readonly allowsTransactions?: boolean;
+    readonly formats?: ClusterShape['formats'];
   };
 
 export function createSmallRingFixture(seed: number, name: string, options: Options): SmallRingFixture {
@@ -46,8 +50,7 @@ export function createSmallRingFixture(seed: number, name: string, options: Opti
     partitionBits,
     unsharded,
     hasGrowthLabel: options.hasGrowthLabel,
-    predatesCollections: options.predatesCollections,
-    allowsTransactions: options.allowsTransactions,
+    formats: options.formats,
     classes: [{ name: 'main', replicaCount: 3, replicaCountByDc: [] }],
     buckets: buckets.map((bucket, db) => ({ name: bucket, db, conflict: 'latest', placementClass: 'main' })),
   });

@@ -54,7 +54,6 @@ export class TransactionRing {
       cruelty: 0,
       partitionBits: 3,
       engineScale: 8,
-      allowsTransactions: true,
       buckets: ['default', 'other'],
       unsharded: [UNSHARDED_DB],
       ...worldOptions,

@@ -267,7 +267,7 @@ function expectedOf(
   const settings = { ...initialShardingLayouts({ ...options, replicas }, members, buckets), replicas };
   const first =
     (directory === undefined ? undefined : storedTopologyIn(directory, names)) ??
-    newTopology(clusterId, members, { buckets, partitionBits: PARTITION_BITS, ...settings, isOneRelease: true });
+    newTopology(clusterId, members, { buckets, partitionBits: PARTITION_BITS, ...settings });
   return { members, clusterId, first, mayFound: true, advice: LIBRARY_ADVICE };
 }
 

@@ -180,7 +180,7 @@ async function listWithFeeds(call: AdminCall): Promise<ReplyRenderer> {
   const { node, ringHost } = call;
   await memberOf(node)?.uses.readMajority();
   const all = (await ringHost?.ring.databases.list()) ?? standaloneDatabases(node);
-  if ('refused' in all || node.pendingFormats.feeds !== undefined) return databasesReply(call, all);
+  if ('refused' in all) return databasesReply(call, all);
   const withFeed = async (database: DatabaseStatus): Promise<DatabaseStatus> => {
     const feed = await readFeedStatus(call, database.db, FEED_STATUS_MS);
     return 'outcome' in feed || (feed.state === 'off' && feed.sizeBytes === 0) ? database : { ...database, feed };

@@ -12,7 +12,6 @@ import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
 import type { EngineKey } from '@torc/storage/key';
 import type { Bucket } from '../../bucket.ts';
 import type { HybridTimestampSource } from '../../time/hybrid-timestamp-source.ts';
-import { type PendingFormats, requireCollections } from '../pending-formats.ts';
 import type { KeyReadResultView } from '../views.ts';
 import { CollectionStore, type PageReader } from './collection-store.ts';
 import type { StoredPages } from './stored-pages.ts';
@@ -32,15 +31,13 @@ export class StoredCollections implements PageReader {
   readonly releases: PageMemoryReleaseCounter;
   readonly #deps: StoredCollectionsDeps;
   readonly #pages: StoredPages;
-  readonly #pendingFormats: PendingFormats;
   readonly #actor: number;
 
-  constructor(deps: StoredCollectionsDeps, pages: StoredPages, pendingFormats: PendingFormats, actor: number) {
+  constructor(deps: StoredCollectionsDeps, pages: StoredPages, actor: number) {
     this.treeSizes = deps.treeSizes;
     this.releases = pages.releases;
     this.#deps = deps;
     this.#pages = pages;
-    this.#pendingFormats = pendingFormats;
     this.#actor = actor;
   }
 
@@ -63,7 +60,6 @@ export class StoredCollections implements PageReader {
 
   /** Throws a `Refusal` if the database cannot hold collections. */
   requireAllowed(db: number): void {
-    requireCollections(this.#pendingFormats);
     if (this.#deps.buckets.some((bucket) => bucket.db === db && bucket.conflict === 'siblings')) {
       throw new Refusal('unsupported', 'this database keeps siblings, so it holds only strings: select another one');
     }

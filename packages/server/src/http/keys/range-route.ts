@@ -42,8 +42,8 @@ const RANGE: Route = {
 };
 
 /** While the ring has a member of release 0.6, which may get the next request, cursors have that release's form. */
-export function addRangeRoute(app: HttpApp, hasOlderMember: () => boolean): void {
-  addRoute(app, RANGE, (exchange) => listKeys(exchange, hasOlderMember()));
+export function addRangeRoute(app: HttpApp, needsOldCursors: () => boolean): void {
+  addRoute(app, RANGE, (exchange) => listKeys(exchange, needsOldCursors()));
 }
 
 async function listKeys(exchange: HttpExchange, needsOldCursor: boolean): Promise<Response> {
