@@ -24,10 +24,12 @@ import {
   forwardParts,
   forwardWhole,
   refuse,
+  forwardInRounds,
 } from './routing/forward.ts';
 import { type CommandPlan, planCommand } from './routing/plan.ts';
-import { forwardScript } from './scripting/forward-script.ts';
-import { forwardExec } from './transactions/forward-exec.ts';
+import { planScript } from './scripting/script-plan.ts';
+import { TransactionPlan } from './transactions/transaction-plan.ts';
+import { transactionRounds } from './transactions/transaction-rounds.ts';
 
 /** A command's place in the order. Only the runner changes it. */
 export class OrderedCommand {
@@ -177,12 +179,13 @@ export function startPlan(
   if (route === 'ring') return runOnRing(plan, ringHost, sink);
   try {
     // A script that is unknown or invalid gets that error, even if its route is `refused`.
-    if (command.script !== undefined) forwardScript(plan, sink, redirect);
-    else if (route === 'leader') forwardWhole(plan, ringHost, sink, redirect);
+    const script = command.script === undefined ? undefined : planScript(plan);
+    if (route === 'leader' || (route === 'cross-slot' && script !== undefined))
+      forwardWhole(plan, ringHost, sink, redirect, script);
     else if (route === 'cross-slot') forwardAcrossSlots(plan, ringHost, sink);
     else if (route === 'split') forwardParts(plan, ringHost, sink);
     else if (route === 'fetch') fetchKeysAndRunLocally(plan, ringHost, sink);
-    else if (route === 'transaction') forwardExec(call, ringHost, sink);
+    else if (route === 'transaction') startTransaction(new TransactionPlan(call, ringHost), ringHost, sink);
     else if (route === 'custom') command.forward?.(call, ringHost, { command, sink });
     else refuse(call, sink, plan.error);
   } catch (error) {
@@ -191,6 +194,12 @@ export function startPlan(
   }
   plan.releaseKeys();
   return undefined;
+}
+
+function startTransaction(plan: TransactionPlan, ringHost: RingAccess, sink: ReplySink): void {
+  plan.call.session.transaction = undefined;
+  if (plan.route === 'refused') refuse(plan.call, sink, plan.error);
+  else forwardInRounds(plan, ringHost, sink, transactionRounds(plan));
 }
 
 function runOnRing({ call, command }: CommandPlan, ringHost: RingAccess, sink: ReplySink): Promise<void> | undefined {

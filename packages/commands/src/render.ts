@@ -70,9 +70,11 @@ export function renderError(text: string): ReplyRenderer {
   return (reply) => reply.error(text);
 }
 
+export const MALFORMED_PEER_REPLY = 'UNAVAILABLE another node sent a malformed reply';
+
 /** Converts an exception to an error reply. An unexpected exception is rethrown. */
 export function renderException(error: unknown): ReplyRenderer {
-  if (error instanceof CodecError) return renderError('UNAVAILABLE another node sent a malformed reply');
+  if (error instanceof CodecError) return renderError(MALFORMED_PEER_REPLY);
   const text = errorReplyOfException(error);
   if (text === undefined) throw error;
   return (reply) => reply.error(text);

@@ -2,6 +2,8 @@
 import type { RingApi } from '@torc/control/ring-api';
 import type { RouterApi } from '@torc/ring/request';
 
+export type { RequestOutcome } from '@torc/ring/request';
+
 /**
  * The options for commands and transactions whose keys span several slots (`routing/multi-slot-route.ts`). `atomic`
  * splits them only at a level that may run without a leader. `each` always splits commands such as MSET, and a MULTI of

@@ -6,9 +6,17 @@ import { runInBackground } from '@torc/storage/background-errors';
 import { type CommandArgs, copyArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { CallArgsAndSession, Command, CommandForwardingContext, ReplySink } from '../command.ts';
-import { renderError, withReplyMemoryAccounting, withPubSubMessages } from '../render.ts';
+import {
+  renderError,
+  withReplyMemoryAccounting,
+  withPubSubMessages,
+  MALFORMED_PEER_REPLY,
+  renderException,
+  type ReplyRenderer,
+} from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import type { Session } from '../session.ts';
+import { amendedContext, SCRIPT_RESEND_REPLY_PREFIX, type ScriptPlan } from './script-context.ts';
 import {
   decodeArgs,
   encodeForwardedCommand,
@@ -16,23 +24,38 @@ import {
   replyBytesOfLeaderResult,
   leaderExecutionTimeUsOf,
   markAsLivePageCommand,
+  encodeScriptCall,
+  ForwardedCommandReader,
 } from './wire-format.ts';
 import { readConsistencyLevelFor } from './levels.ts';
 import type { CommandPlan } from './plan.ts';
 import { unroutableError } from './shared-hash-range.ts';
-import { leaderReplyOrRebuiltAfterFailover, messagesPublishedOnLeader } from './reply-from-leader-result.ts';
+import {
+  leaderReplyOrRebuiltAfterFailover,
+  messagesPublishedOnLeader,
+  replyFromLeaderResult,
+  longestLeaderTimeUsOf,
+} from './reply-from-leader-result.ts';
 import { readAcrossPartitions } from './cross-partition-mget.ts';
-import { isError } from './reply-parsing.ts';
-import { recordReadForExec, recordWriteForWaitCommand, sendCallToLeaders } from './send.ts';
+import { isError, firstLineOf } from './reply-parsing.ts';
+import {
+  recordReadForExec,
+  recordWriteForWaitCommand,
+  sendCallToLeaders,
+  deadlineOf,
+  type ForwardedRequestSettings,
+  type RequestRounds,
+  sendRequestsToLeaders,
+} from './send.ts';
 import { joinReplies } from './split.ts';
 
 /** Returns the error reply that redirects the client to another node, or `undefined` to forward the command. */
 export type ClientRedirectReplyCallback = (command: Command) => string | undefined;
 
-export type RequestTarget = Pick<CommandPlan, 'call' | 'command' | 'level' | 'rangeId'>;
+type RequestTarget = Pick<CommandPlan, 'call' | 'command' | 'level' | 'rangeId'>;
 
 /** A command that runs on a single leader. Its arguments are kept encoded, and decoded only on demand. */
-export class ForwardedCall extends RoutedRequest implements CallArgsAndSession {
+class ForwardedCall extends RoutedRequest implements CallArgsAndSession {
   readonly call: Call;
   readonly session: Session;
   readonly command: Command;
@@ -80,18 +103,66 @@ export class ForwardedCall extends RoutedRequest implements CallArgsAndSession {
   }
 }
 
+/** One attempt to run a script at a leader. */
+class ForwardedScript extends ForwardedCall {
+  readonly #script: ScriptPlan;
+
+  constructor(target: RequestTarget, sink: ReplySink, body: Uint8Array, script: ScriptPlan) {
+    super(target, sink, body, script.writes);
+    this.#script = script;
+  }
+
+  override onEnd(outcome: RequestOutcome): void {
+    const { scripts } = this.call.server;
+    if (this.role === 'cross-slot') (scripts.crossingSlots ??= new WeakSet()).add(this.#script.program);
+    if (
+      outcome.outcome === 'answered' &&
+      outcome.reply.bytes[outcome.reply.start] === SCRIPT_RESEND_REPLY_PREFIX.charCodeAt(0)
+    ) {
+      this.#resend(firstLineOf(replyFromLeaderResult(outcome)));
+    } else super.onEnd(outcome);
+  }
+
+  /** A leader can ask for each of the two things only once. */
+  #resend(wanted: string): void {
+    const { call, command, level, sink } = this;
+    const { leaders } = call.ringHost as RingAccess;
+    const reader = new ForwardedCommandReader(this.body);
+    const db = reader.varint();
+    const context = amendedContext(this.#script, wanted);
+    if (context === undefined) return sink.settle(renderError(MALFORMED_PEER_REPLY), 0, this);
+    const rangeId = leaders.rangeIdAt(db, context.position);
+    if (rangeId === undefined) return sink.settle(renderError(unroutableError(leaders, db)), 0, this);
+    const body = encodeScriptCall(this.args, db, reader.protocol, context);
+    const request = new ForwardedScript({ call, command, level, rangeId }, sink, body, { ...this.#script, context });
+    request.deadlineMs = this.deadlineMs;
+    request.role = this.role;
+    request.keys = this.keys;
+    request.send();
+  }
+}
+
+/** Forwards a command with the route `leader`, or a script with that route or `cross-slot`. */
 export function forwardWhole(
   plan: CommandPlan,
   ringHost: RingAccess,
   sink: ReplySink,
   redirect: ClientRedirectReplyCallback | undefined,
+  script?: ScriptPlan,
 ): void {
-  const { call, command } = plan;
-  const moved = redirect?.(command);
+  const { call, command, route } = plan;
+  const moved = route === 'leader' && script?.context.isGuess !== true ? redirect?.(command) : undefined;
   if (moved !== undefined) return refuse(call, sink, moved);
-  if (call.session.readsFromReplica) plan.level = levelAfterReadonly(plan, ringHost.ring) ?? plan.level;
-  const request = new ForwardedCall(plan, sink);
-  if (!plan.isBarrier) request.keys = plan.keys;
+  if (call.session.readsFromReplica && script === undefined)
+    plan.level = levelAfterReadonly(plan, ringHost.ring) ?? plan.level;
+  const { args, db, reply } = call;
+  const request =
+    script === undefined
+      ? new ForwardedCall(plan, sink)
+      : new ForwardedScript(plan, sink, encodeScriptCall(args, db, reply.protocol, script.context), script);
+  if (route === 'cross-slot') request.role = route;
+  // In an unsharded database, a script may use keys that it does not declare.
+  if (!plan.isBarrier && !(plan.isUnsharded && script !== undefined)) request.keys = plan.keys;
   request.send();
 }
 
@@ -170,6 +241,33 @@ export function forwardParts({ call, command, parts = [] }: CommandPlan, ringHos
   });
 }
 
+/** Sends the requests of a planned transaction, each round after the previous one has ended. */
+export function forwardInRounds(
+  { call, level, route, writes }: Pick<CommandPlan, 'call' | 'level' | 'route'> & { readonly writes: boolean },
+  ringHost: RingAccess,
+  sink: ReplySink,
+  rounds: RequestRounds<ReplyRenderer | Promise<ReplyRenderer>>,
+): void {
+  const caller = copyCallArgsWithSession(call);
+  const role = route === 'cross-slot' ? route : 'command';
+  // The budget applies only if the transaction is not split.
+  const budget = route === 'split' ? undefined : sink.budget;
+  const deadlineMs = deadlineOf(call, ringHost);
+  const settings: ForwardedRequestSettings = { session: call.session, writes, level, deadlineMs, role, budget };
+  // The execution time at the leaders. Of requests that ran at the same time, the slowest counts.
+  let tookUs = 0;
+  const settle = (render: ReplyRenderer): void => sink.settle(render, tookUs, caller);
+  const resume = (outcomes: readonly RequestOutcome[]): void => {
+    tookUs += longestLeaderTimeUsOf(outcomes);
+    const { done, value } = rounds.next(outcomes);
+    if (done !== true) return sendRequestsToLeaders(ringHost.leaders, settings, value, resume);
+    if (typeof value === 'function') return settle(value);
+    const settled = value.then(settle, (error: unknown) => settle(renderException(error)));
+    void runInBackground(call.server.clock, settled);
+  };
+  resume([]);
+}
+
 export function copyCallArgsWithSession({ args, session }: Call): CallArgsAndSession {
   return { args: copyArgs(args), session };
 }
@@ -185,15 +283,10 @@ function settleWith(
   const render =
     command.onLeaderReply?.(call, caller.args, reply) ??
     withReplyMemoryAccounting(reply.length, (into) => into.raw(reply));
-  let tookUs = 0;
-  for (const one of outcomes) {
-    if (one.outcome === 'answered') tookUs = Math.max(tookUs, leaderExecutionTimeUsOf(one.reply));
-    else if (one.outcome !== 'done') render.hasFailed = true;
-    else if (!isError(reply)) call.node.probe.reached('reply reconstructed');
+  for (const { outcome } of outcomes) {
+    if (outcome === 'unknown' || outcome === 'rejected') render.hasFailed = true;
+    else if (outcome === 'done' && !isError(reply)) call.node.probe.reached('reply reconstructed');
   }
-  sink.settle(
-    withPubSubMessages(render, caller.session.outbox, outcomes.flatMap(messagesPublishedOnLeader)),
-    tookUs,
-    caller,
-  );
+  const messages = outcomes.flatMap(messagesPublishedOnLeader);
+  sink.settle(withPubSubMessages(render, caller.session.outbox, messages), longestLeaderTimeUsOf(outcomes), caller);
 }

@@ -32,6 +32,17 @@ export interface ForwardedScriptSource {
   readonly source: string;
 }
 
+/**
+ * EVALSHA and FCALL are first sent without the source, which a leader asks for if it lacks it. A script without
+ * declared keys is first sent to the leader of slot 0, and again to the right leader if it uses a key of another slot.
+ * In both cases the first attempt has written nothing.
+ */
+export interface ScriptPlan {
+  readonly context: ForwardedScriptContext;
+  readonly program: Omit<ForwardedScriptSource, 'name'>;
+  readonly writes: boolean;
+}
+
 const IS_GUESS = 1;
 const IS_SCRIPT_IMPLIED = 2;
 
@@ -48,6 +59,16 @@ export class ScriptResendNeededError extends TorcLimitError {
   constructor(wanted: 'source' | number) {
     super(`${SCRIPT_RESEND_REPLY_PREFIX}${wanted}\r\n`);
   }
+}
+
+/** Returns the context with the source or the position that a leader wants, or `undefined` if it already had that. */
+export function amendedContext({ context, program }: ScriptPlan, wanted: string): ForwardedScriptContext | undefined {
+  if (wanted !== 'source')
+    return context.isGuess ? { ...context, position: Number(wanted) >>> 0, isGuess: false } : undefined;
+  const [sent] = context.programs;
+  const lacksSource = context.isScriptImplied || (sent?.source === '' && program.source !== '');
+  if (!lacksSource) return undefined;
+  return { ...context, isScriptImplied: false, programs: [{ ...program, name: sent?.name ?? '' }] };
 }
 
 export function encodeForwardedScriptContext(writer: ByteWriter, context: ForwardedScriptContext): void {

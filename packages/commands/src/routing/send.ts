@@ -18,6 +18,9 @@ export interface HashRangeRequest {
   readonly body: Uint8Array;
 }
 
+/** Yields the requests that may be sent together, and is resumed with their outcomes, in the same order. */
+export type RequestRounds<Result> = Generator<readonly HashRangeRequest[], Result, readonly RequestOutcome[]>;
+
 /** Calls `ended` with all outcomes, in the order of the requests. */
 export function sendCallToLeaders(
   call: Call,

@@ -3,7 +3,7 @@
  * preserves all of its writes or none. As in Redis, the remaining commands still run after an error such as WRONGTYPE;
  * the failed command's writes are undone. A failure that Redis does not have discards the whole transaction
  * (`failsOnlyItsCommand`). EXEC takes one event-loop turn, unless it runs long (`long-exec.ts`). On a ring, it runs on
- * the leader of the keys (`forward-exec.ts`).
+ * the leader of the keys (`transaction-plan.ts`).
  */
 import type { EngineKey } from '@torc/storage/key';
 import { Restart } from '@torc/node/scheduling/restart';

@@ -1,5 +1,5 @@
 /**
- * Plans EXEC on a ring, and changes nothing. `forward-exec.ts` acts on the plan.
+ * Plans EXEC on a ring, and changes nothing. `transaction-rounds.ts` turns the plan into requests.
  *
  * 1. If all keys, including the watched ones, are in one slot or in one unsharded database, the transaction runs
  *    atomically on their leader.
@@ -53,12 +53,12 @@ export class TransactionPlan {
   readonly level: Level;
   queue: readonly (Step | QueuedTransactionCall)[];
   steps: readonly Step[];
-  readonly #call: Call;
+  readonly call: Call;
   readonly #ringHost: RingAccess;
   readonly #maySplit: boolean;
 
   constructor(call: Call, ringHost: RingAccess) {
-    this.#call = call;
+    this.call = call;
     this.#ringHost = ringHost;
     this.watched = call.session.transaction?.watched ?? [];
     this.queue = queuedTransactionCalls(call).map((one) => (isStep(one) ? { ...one, parts: [], indexes: [] } : one));
@@ -82,7 +82,7 @@ export class TransactionPlan {
     if (excess !== undefined) return excess;
     if (problem !== undefined && !this.#split()) {
       if (!isCrossSlotProblem(problem)) return problem;
-      return `${withCrossSlotAdvice(this.#call, problem, this.steps[0]?.call.db)}; the transaction was not run`;
+      return `${withCrossSlotAdvice(this.call, problem, this.steps[0]?.call.db)}; the transaction was not run`;
     }
     if (problem !== undefined) this.route = 'split';
     else if (rangeId === undefined) this.route = 'here';
@@ -126,7 +126,7 @@ export class TransactionPlan {
     const [steps, watched] = [this.steps, this.watched];
     const commands = steps.map(({ call, command }) => ({ command, args: call.args }));
     if (routeOfTransaction(commands, this.#maySplit) !== 'cross-slot') return false;
-    if (!watched.every(({ key }) => supportsCrossSlotCommands(this.#call, key.bucket))) return false;
+    if (!watched.every(({ key }) => supportsCrossSlotCommands(this.call, key.bucket))) return false;
     return steps.every(({ call, command }) => canRunAcrossSlots(call, command));
   }
 
