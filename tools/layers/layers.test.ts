@@ -140,3 +140,16 @@ it('tests may import testkit, and sources may not', () => {
   assert.deepEqual(messages({ name: 'server', files: { 'test/a.ts': text } }), []);
   assert.match(messages({ name: 'server', files: { 'src/a.ts': text } })[0] ?? '', /server may not import testkit/);
 });
+
+describe('the layering rule lets `commands` import `ring`', () => {
+  const importedBy = (path: string): readonly string[] =>
+    messages({ name: 'commands', dependencies: ['ring'], files: { [path]: "import type { A } from '@torc/ring/a';" } });
+
+  it('in `routing`, and directly in `src`', () => {
+    assert.deepEqual([...importedBy('src/routing/a.ts'), ...importedBy('src/a.ts')], []);
+  });
+
+  it('but not in the folder of a data command', () => {
+    assert.match(importedBy('src/keys/a.ts').join(), /^commands\/keys may not import ring/);
+  });
+});

@@ -78,6 +78,9 @@ function sinOf(
     const isForbidden = layer.pure && inSource && layer.npmExceptions?.includes(specifier) !== true;
     return isForbidden ? `${specifier}: pure packages may not import from Node or npm` : undefined;
   }
+  const folder = /^packages\/[^/]+\/src\/([^/]+)\//.exec(path)?.[1];
+  if (folder !== undefined && layer.confined?.imports.includes(name) && !layer.confined.folders.includes(folder))
+    return `${layer.name}/${folder} may not import ${name}: ${tablePath} allows it in ${layer.confined.folders.join(', ')}`;
   if (may.includes(name)) return undefined;
   return `${layer.name} may not import ${name}: ${tablePath} allows ${may.join(', ') || 'nothing'}`;
 }

@@ -20,6 +20,8 @@ export interface Layer {
   readonly pure: boolean;
   /** The npm packages that a pure package may import as an exception. They must be free of I/O themselves. */
   readonly npmExceptions?: readonly string[];
+  /** Packages among `imports` that only these folders of `src`, and the files directly in it, may import. */
+  readonly confined?: { readonly imports: readonly string[]; readonly folders: readonly string[] };
 }
 
 export const layers: readonly Layer[] = [
@@ -90,6 +92,11 @@ export const layers: readonly Layer[] = [
     imports: ['lua', 'control', 'ring', 'node', 'collections', 'rdb', 'storage', 'wire', 'base'],
     testsMay: ['sim', 'server'],
     pure: true,
+    // The folder of a data command's family reaches a ring only through `ring-access.ts` and `routing`.
+    confined: {
+      imports: ['control', 'ring'],
+      folders: ['admin', 'blocked-clients', 'cross-slot', 'embedded', 'routing', 'slicing', 'table'],
+    },
   },
   {
     name: 'lua',

@@ -59,9 +59,12 @@ export const ERROR_PREFIX_BY_REJECTION_CODE: Readonly<Record<RejectedOutcome['co
   'batch-too-large': 'ERR',
 };
 
+export function errorReplyOfRejection({ code, text }: Pick<RejectedOutcome, 'code' | 'text'>): string {
+  return `${ERROR_PREFIX_BY_REJECTION_CODE[code]} ${text}`;
+}
+
 export function renderRejectedRequest(outcome: Pick<RejectedOutcome, 'code' | 'text'>): ReplyRenderer {
-  const text = `${ERROR_PREFIX_BY_REJECTION_CODE[outcome.code]} ${outcome.text}`;
-  const render: ReplyRenderer = (reply) => reply.error(text);
+  const render = renderError(errorReplyOfRejection(outcome));
   render.hasFailed = true;
   return render;
 }

@@ -2,6 +2,7 @@
 import type { RingApi } from '@torc/control/ring-api';
 import type { RouterApi } from '@torc/ring/request';
 
+export { type RejectedOutcome, rejectedOutcome } from '@torc/ring/outcome';
 export type { RequestOutcome } from '@torc/ring/request';
 
 /**

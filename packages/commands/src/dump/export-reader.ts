@@ -33,7 +33,6 @@ import { RdbOutput } from '@torc/rdb/write/rdb-output';
 import { EngineKey, keyRangeOfRingPositions } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { successorKey } from '@torc/storage/sstable/separators';
-import type { BackupShare } from '@torc/ring/backup/backup-share';
 import { EXPORT_DAMAGED, EXPORT_KEY, EXPORT_MORE, EXPORT_TAKE_BACK, ExportBatch } from '@torc/wire/export-batch';
 import { copyOfValue, openCollectionInSnapshot, type StoredHead } from './snapshot-pages.ts';
 
@@ -81,7 +80,7 @@ export class ExportReader {
   }
 
   /** Throws a `DamageError` or a `DiskError` if the keys cannot be listed. */
-  async *batches({ databases, first, last }: BackupShare): Batches {
+  async *batches({ databases, first, last }: { databases: readonly number[]; first: number; last: number }): Batches {
     const { engine } = this.#node;
     this.#wallMs = await this.#node.confirmTime(this.#wallMs);
     await this.#beginSlice();

@@ -14,7 +14,7 @@ import { type CommandArgs, optionValueIndex, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { errorReplyOfException } from '../errors.ts';
 import { aclReadableKeyFilter } from '../keys/whole-database.ts';
-import { ERROR_PREFIX_BY_REJECTION_CODE, renderError, type ReplyRenderer } from '../render.ts';
+import { renderError, type ReplyRenderer, errorReplyOfRejection } from '../render.ts';
 import { abortCommand, parseSafeIntegerArg } from '../streams/stream-args.ts';
 import { cursorText, type FeedSelection, scopeMismatchOf, scopeOf } from './cursor-scope.ts';
 import { type FeedHost, PRESENT, readShares } from './feed-shares.ts';
@@ -143,8 +143,7 @@ async function readPage(
   query: FeedQuery,
 ): ReturnType<ReadTail> {
   const shares = await readShares(host, db, { ...query, after: after?.places });
-  if ('outcome' in shares)
-    return { error: `${ERROR_PREFIX_BY_REJECTION_CODE[shares.code]} ${shares.text}`, isTransient: true };
+  if ('outcome' in shares) return { error: errorReplyOfRejection(shares), isTransient: true };
   // A share's bytes may be a part of a larger buffer, which a kept page must not hold.
   const owned = shares.map((share) => ({ ...share, changes: new Uint8Array(share.changes) }));
   const page = pageOf(db, after, owned, host.node.probe.planted('feed-ignores-head-ids'));

@@ -2,9 +2,9 @@
 import { DamageError, Refusal } from '@torc/base/errors';
 import { totalsOf } from '@torc/node/feed/feed-page';
 import { type FeedStatus, feedStatusOf } from '@torc/node/feed/feed-totals';
-import { type RejectedOutcome, rejectedOutcome } from '@torc/ring/outcome';
 import type { FeedQuery, FeedShare } from '@torc/wire/peer/feed-messages';
 import type { Call } from '../call.ts';
+import { type RejectedOutcome, rejectedOutcome } from '../ring-access.ts';
 
 export type FeedHost = Pick<Call, 'node' | 'ringHost'>;
 

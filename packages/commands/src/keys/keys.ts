@@ -8,27 +8,17 @@ import type { KeyFilter } from '../acl/rights.ts';
 import type { Call } from '../call.ts';
 import { TorcLimitError } from '../errors.ts';
 import { renderRejectedRequest, type ReplyRenderer } from '../render.ts';
+import { runAtDatabaseLeader } from '../routing/database-requests.ts';
 import { scanConsistencyLevelOf } from '../routing/levels.ts';
+import { isInOnePartition, type KeyCollector, MAX_RING_POSITION } from '../routing/ring-listing.ts';
 import { collectKeysOfPrefix, prefersNameOrder } from './name-pages.ts';
 import { keyFilterForSlotsLedByThisNode } from '../routing/slots-scanned-by-this-node.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { isHiddenByOwnWrite, keysCreatedByOwnWrites, SCAN_FAILED_ERROR } from './listing-overlay.ts';
 import { positionsMatching } from './pattern-positions.ts';
-import {
-  collectAclReadableKeys,
-  defineAsyncCommandHandlers,
-  forEachAclReadableKey,
-  isInOnePartition,
-  type KeyCollector,
-  MAX_RING_POSITION,
-} from './walk.ts';
-import {
-  runAtDatabaseLeader,
-  keyListerForCurrentTransaction,
-  aclReadableKeyFilter,
-  defineWholeDatabaseHandlers,
-} from './whole-database.ts';
+import { collectAclReadableKeys, defineAsyncCommandHandlers, forEachAclReadableKey } from './walk.ts';
+import { keyListerForCurrentTransaction, aclReadableKeyFilter, defineWholeDatabaseHandlers } from './whole-database.ts';
 
 const keys: CommandTableRow = {
   name: 'keys',

@@ -2,12 +2,10 @@
 import { Glob } from '@torc/base/glob';
 import type { ValueType } from '@torc/base/record/value-type';
 import { NAME_PAGE_ENTRIES, type NamePage, namePageCollector, type NameWalkFailure } from '@torc/node/store/name-walk';
-import { type RejectedOutcome, rejectedOutcome } from '@torc/ring/outcome';
 import { type NameRange, nameRangeAfter, nameRangeOfPrefix } from '@torc/storage/key-index/name-range';
 import type { Call } from '../call.ts';
+import { type RejectedOutcome, rejectedOutcome } from '../ring-access.ts';
 import { scanConsistencyLevelOf } from '../routing/levels.ts';
-import { keyFilterForSlotsLedByThisNode } from '../routing/slots-scanned-by-this-node.ts';
-import { positionsOfPrefix } from './pattern-positions.ts';
 import {
   collectRingSnapshot,
   interruptionOfWalk,
@@ -15,7 +13,9 @@ import {
   type KeyCollector,
   MAX_WALK_MS,
   PAGE_KEYS,
-} from './walk.ts';
+} from '../routing/ring-listing.ts';
+import { keyFilterForSlotsLedByThisNode } from '../routing/slots-scanned-by-this-node.ts';
+import { positionsOfPrefix } from './pattern-positions.ts';
 
 /** SCAN reads a prefix in name order only if it has at most this many pages, keys and bytes. */
 const WHOLE_PREFIX = { pages: 8, keys: 10_000, bytes: 1024 * 1024 };

@@ -2,7 +2,7 @@
 import type { Glob } from '@torc/base/glob';
 import { keyLengthThroughHashTag, ringPositionOf } from '@torc/base/position';
 import type { RingPositionRange } from '@torc/wire/peer/listing-messages';
-import { MAX_RING_POSITION } from './walk.ts';
+import { MAX_RING_POSITION } from '../routing/ring-listing.ts';
 
 const ALL_POSITIONS: RingPositionRange = { from: 0, to: MAX_RING_POSITION };
 

@@ -11,6 +11,7 @@ import { TorcLimitError } from '../errors.ts';
 import { renderError, renderRejectedRequest, type ReplyRenderer } from '../render.ts';
 import type { RingAccess } from '../ring-access.ts';
 import { scanConsistencyLevelOf } from '../routing/levels.ts';
+import { interruptionOfWalk, MAX_RING_POSITION, MAX_WALK_MS } from '../routing/ring-listing.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { clampToSafeInteger } from '../values/int64.ts';
@@ -18,7 +19,7 @@ import { isHiddenByOwnWrite, keysCreatedByOwnWrites, SCAN_FAILED_ERROR } from '.
 import { prefersNameOrder, readWholePrefix } from './name-pages.ts';
 import { positionsMatching } from './pattern-positions.ts';
 import { type KeysPage, ScanPageBuilder, type ScanPageOptions } from './scan-page-builder.ts';
-import { defineAsyncCommandHandlers, interruptionOfWalk, MAX_RING_POSITION, MAX_WALK_MS } from './walk.ts';
+import { defineAsyncCommandHandlers } from './walk.ts';
 import { keyListerForCurrentTransaction, aclReadableKeyFilter, defineWholeDatabaseHandlers } from './whole-database.ts';
 
 interface ScanOptions {

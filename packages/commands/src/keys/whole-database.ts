@@ -2,32 +2,18 @@
  * What KEYS, SCAN, RANDOMKEY, DBSIZE and FLUSHDB share (`docs/internals/databases.md`). Where one node runs all
  * commands of a database, they may be part of a transaction or script, and then work on its write set.
  */
-import { asciiBytes } from '@torc/base/bytes';
-import type { RequestOutcome } from '@torc/ring/request';
 import { TransactionKeyLister } from '@torc/node/store/transaction-key-lister';
 import { EngineKey } from '@torc/storage/key';
 import type { KeyFilter } from '../acl/rights.ts';
-import { argsFromValues } from '../args.ts';
 import type { Call } from '../call.ts';
 import { TorcLimitError } from '../errors.ts';
 import type { ReplyRenderer } from '../render.ts';
-import type { RingAccess } from '../ring-access.ts';
-import { encodeWholeDatabaseCall } from '../routing/wire-format.ts';
 import { recordWholeDatabaseCommandUse } from '../routing/multi-slot-use.ts';
-import { replyFromLeaderResult } from '../routing/reply-from-leader-result.ts';
-import { isError, firstLineOf } from '../routing/reply-parsing.ts';
-import { sendCallToLeaders } from '../routing/send.ts';
 import { unroutableError } from '../routing/shared-hash-range.ts';
 import { runTimeSlicedSteps, type TimeSlicedSteps } from '../slicing/sliced.ts';
-import { OK_REPLY, type CommandTableRow } from '../table/row.ts';
+import type { CommandTableRow } from '../table/row.ts';
 
 const NO_NAME = new Uint8Array(0);
-
-/** Matches a leader's reply if a change of the ring has interrupted the command. */
-const LEADER_CANNOT_RUN = /^UNAVAILABLE/;
-
-/** Deleting the keys one by one would not help, because a scan cannot see a key that exists only in an intent. */
-export const FLUSH_IN_DOUBT = 'UNAVAILABLE a key is locked by a command across slots whose outcome is in doubt';
 
 /** A key that stands for its whole database, so that the command is routed and waits like one with keys. */
 export function routingKeyForWholeDatabase(db: number): EngineKey {
@@ -80,33 +66,4 @@ export function aclReadableKeyFilter({ db, origin, server, session }: Call): Key
 export function requireUnshardedDatabase(call: Call): void {
   const { db, ringHost } = call;
   if (ringHost !== undefined && !call.isUnsharded(db)) throw new TorcLimitError(unroutableError(ringHost.leaders, db));
-}
-
-/**
- * Runs DBSIZE or FLUSHDB at the leader of an unsharded database, and resolves to the reply. Resolves to `undefined` if
- * the caller must visit the keys instead, as it does in a sharded database, which can also work without a leader.
- */
-export function runAtDatabaseLeader(
-  call: Call,
-  ringHost: RingAccess,
-  db: number,
-  name: 'DBSIZE' | 'FLUSHDB',
-): Promise<Uint8Array | undefined> {
-  const rangeId = ringHost.leaders.rangeIdAt(db, 0);
-  if (rangeId === undefined || !call.isUnsharded(db)) return Promise.resolve(undefined);
-  const request = { rangeId, body: encodeWholeDatabaseCall(argsFromValues([name]), db) };
-  return new Promise((resolve) => {
-    sendCallToLeaders(call, ringHost, [request], { writes: name === 'FLUSHDB', databases: () => [db] }, ([outcome]) =>
-      resolve(finalReply(outcome as RequestOutcome)),
-    );
-  });
-}
-
-function finalReply(outcome: RequestOutcome): Uint8Array | undefined {
-  if (outcome.outcome === 'rejected') return undefined;
-  // Only FLUSHDB is logged, together with its last batch of deletes.
-  if (outcome.outcome === 'done') return asciiBytes(OK_REPLY);
-  const reply = replyFromLeaderResult(outcome);
-  const error = isError(reply) ? firstLineOf(reply) : '';
-  return LEADER_CANNOT_RUN.test(error) && error !== FLUSH_IN_DOUBT ? undefined : reply;
 }

@@ -5,7 +5,7 @@ import type { RequestOutcome } from '@torc/ring/request';
 import { type CommandArgs, optionValueIndex } from '../args.ts';
 import type { Command } from '../command.ts';
 import type { PublishedMessage } from '../pubsub/outbox.ts';
-import { ERROR_PREFIX_BY_REJECTION_CODE } from '../render.ts';
+import { errorReplyOfRejection } from '../render.ts';
 import { leaderExecutionTimeUsOf, pubSubMessagesOf, replyBytesOfLeaderResult } from './wire-format.ts';
 
 const LOST = 'UNKNOWN the command was applied exactly once, but its reply was lost in a failover';
@@ -27,7 +27,7 @@ export function replyFromLeaderResult(outcome: RequestOutcome): Uint8Array {
   if (outcome.outcome === 'answered') return replyBytesOfLeaderResult(outcome.reply).view();
   if (outcome.outcome === 'done') return encodeErrorReply(LOST);
   if (outcome.outcome === 'unknown') return encodeErrorReply(`UNKNOWN ${outcome.text}`);
-  return encodeErrorReply(`${ERROR_PREFIX_BY_REJECTION_CODE[outcome.code]} ${outcome.text}`);
+  return encodeErrorReply(errorReplyOfRejection(outcome));
 }
 
 /** The messages that the command published on its leader. They are lost if its reply is. */

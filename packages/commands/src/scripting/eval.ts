@@ -1,9 +1,9 @@
 /** EVAL, EVALSHA and FCALL, and their read-only forms (`docs/internals/scripts.md`). */
 import { copyArgs, parseInt64Arg } from '../args.ts';
+import { keysLockedByScript } from '../routing/script-allowed-key-scope.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { runScriptOnMainThread } from './inline-run.ts';
 import type { ScriptCommand } from './invocation.ts';
-import { keysLockedByScript } from './script-allowed-key-scope.ts';
 import { runLongScript } from './long-script.ts';
 
 const SYNTAX = { source: 'script', sha: 'sha1', function: 'function' } as const;

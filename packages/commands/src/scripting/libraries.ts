@@ -8,7 +8,6 @@
  */
 import { sha1Hex } from '@torc/base/sha1';
 import { type DocumentStorage, SharedDocument } from '@torc/node/documents/shared-document';
-import type { SharedDocumentExchange } from '@torc/ring/documents/shared-document-exchange';
 import { CommandAborted } from '../errors.ts';
 import {
   encodeLibraries,
@@ -36,7 +35,12 @@ export type Library = Omit<LibraryEntry, 'stamp'>;
 /** What FUNCTION RESTORE does with existing libraries: keep all, replace those of the same name, or delete all. */
 export type RestorePolicy = 'append' | 'replace' | 'flush';
 
-type Exchange = Pick<SharedDocumentExchange, 'caughtUp' | 'readMajority' | 'writeMajority'>;
+/** See `SharedDocumentExchange`. */
+interface Exchange {
+  caughtUp(): Promise<void>;
+  readMajority(): Promise<boolean>;
+  writeMajority(): Promise<boolean>;
+}
 
 export class Libraries {
   readonly document: SharedDocument<SortedFunctionLibraries>;

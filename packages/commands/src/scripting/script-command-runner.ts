@@ -21,13 +21,13 @@ import { supportsCrossSlotCommands } from '../cross-slot/support.ts';
 import { requireForwardedReplySizeLimit } from '../routing/forwarded-reply.ts';
 import { routeWithAllKeys } from '../routing/multi-slot-route.ts';
 import { ScriptCrossSlotTracker } from '../routing/multi-slot-use.ts';
+import { type ScriptAllowedKeyScope, scriptAllowedKeyScopeOf } from '../routing/script-allowed-key-scope.ts';
 import { runNestedCommand } from '../run-command.ts';
 import { Session } from '../session.ts';
 import { keyArguments } from '../table/keys.ts';
 import type { ResolvedScript } from './invocation.ts';
 import type { ScriptCommandRequest } from './lua/bridge.ts';
 import { ScriptArgs } from './script-args.ts';
-import { type ScriptAllowedKeyScope, scriptAllowedKeyScopeOf } from './script-allowed-key-scope.ts';
 
 const DENIALS: Readonly<Record<PermissionDenial['reason'], string>> = {
   command: "can't run this command or subcommand",

@@ -2,8 +2,8 @@
 import type { Call } from '../call.ts';
 import type { Command, LongRunningCommandContext, LongRunningCommandWork } from '../command.ts';
 import { failsOnlyItsCommand } from '../errors.ts';
+import { keysLockedByScript } from '../routing/script-allowed-key-scope.ts';
 import { replyWithFailure } from '../run-command.ts';
-import { keysLockedByScript } from '../scripting/script-allowed-key-scope.ts';
 import { runLongScript } from '../scripting/long-script.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import { Transaction } from '../transaction.ts';

@@ -7,7 +7,7 @@ import { MAX_OPERATION_ID_BYTES } from '@torc/base/record/codec';
 import { stampFromWallMs } from '@torc/base/record/dot';
 import { decodeVector } from '@torc/base/record/vector-codec';
 import { highestStamp, type VersionVector } from '@torc/base/record/version-vector';
-import { MAX_CLOCK_SKEW_MS } from '@torc/ring/peers/receive-message';
+import { MAX_CLOCK_SKEW_MS } from '@torc/node/time/hybrid-timestamp-source';
 import { argText, NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { TorcLimitError } from '../errors.ts';

@@ -15,6 +15,12 @@ import { Refusal } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 
 /**
+ * Maximum clock skew. A peer's timestamp that is further ahead of the wall clock does not advance this node's hybrid
+ * logical clock.
+ */
+export const MAX_CLOCK_SKEW_MS = 60_000;
+
+/**
  * A node may issue timestamps only up to a bound that it has saved to disk. These two constants say how far ahead of
  * the clock that bound is set, on a standalone node and on a ring member. The bound is raised when the clock has
  * covered half of that distance, which costs one commit log entry. If the clock passes the bound while the node is

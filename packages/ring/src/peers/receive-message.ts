@@ -4,13 +4,7 @@ import { LARGE_BUFFER_BYTES, largeBuffers } from '@torc/base/large-buffers';
 import { copyToSlab } from '@torc/base/slab';
 import { decodeMessage, peekMessageKind } from '@torc/wire/peer/codec';
 import type { PeerMessage } from '@torc/wire/peer/messages';
-import type { HybridTimestampSource } from '@torc/node/time/hybrid-timestamp-source';
-
-/**
- * Maximum clock skew. A peer's timestamp that is further ahead of the wall clock does not advance this node's hybrid
- * logical clock.
- */
-export const MAX_CLOCK_SKEW_MS = 60_000;
+import { type HybridTimestampSource, MAX_CLOCK_SKEW_MS } from '@torc/node/time/hybrid-timestamp-source';
 
 /**
  * Decodes a peer's message, or returns `undefined` if it is malformed. Most messages are decoded from a copy of

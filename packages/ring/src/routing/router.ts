@@ -14,6 +14,7 @@ import type { RequestId } from '@torc/cluster/replication/messages';
 import type { ReplicationNoticeToLocalNode } from '@torc/cluster/replication/outbox';
 import { isHashRangeId } from '@torc/cluster/ring/doubling';
 import type { NodeParts } from '@torc/node/node-parts';
+import { MAX_CLOCK_SKEW_MS } from '@torc/node/time/hybrid-timestamp-source';
 import { HintBarrier } from '../hints/hint-barrier.ts';
 import type { HintPolicy } from '../hints/hint-policy.ts';
 import type { ReplicationHost, ReplicationObserver } from '../replication/replication-host.ts';
@@ -26,7 +27,7 @@ import {
 } from '../request.ts';
 import { rejectedOutcome } from '../outcome.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
-import { MAX_CLOCK_SKEW_MS, tryDecode } from '../peers/receive-message.ts';
+import { tryDecode } from '../peers/receive-message.ts';
 import { RequestCounts } from './request-counts.ts';
 import { ForwardedRequest, type ForwardedRequestSender } from './forwarded-request.ts';
 import { LargeWriteThrottle } from './large-write-throttle.ts';

@@ -11,8 +11,8 @@ import {
 import type { Leadership } from '@torc/cluster/leadership';
 import type { PartitionRecoveryStep, ReplicaStateForPartitionRecovery } from '@torc/cluster/replication/recovery-plan';
 import type { NodeParts } from '@torc/node/node-parts';
+import { MAX_CLOCK_SKEW_MS } from '@torc/node/time/hybrid-timestamp-source';
 import { sleep } from '@torc/node/time/sleep';
-import { MAX_CLOCK_SKEW_MS } from '../../peers/receive-message.ts';
 import type { PickNodeDependencies } from '../../shared-parts.ts';
 import { hintWithRecomputedPartition } from '../replica-store/hint-records.ts';
 import type { EngineReplicaStore } from '../engine-replica-store.ts';

@@ -12,6 +12,7 @@ import {
   type EncodedKeys,
   type RecordPageForKeyRange,
 } from '@torc/cluster/replication/changes';
+import { MAX_CLOCK_SKEW_MS } from '@torc/node/time/hybrid-timestamp-source';
 import { isAbsent } from '@torc/storage/absent-record';
 import type { Engine } from '@torc/storage/engine';
 import { withoutFlushedVersions } from '@torc/storage/flush-marks/mark';
@@ -23,7 +24,6 @@ import type { NodeParts } from '@torc/node/node-parts';
 import { tombstoneOf } from '@torc/node/store/expired-value-tombstone-writer';
 import { flushCutoffKeyOf } from '@torc/node/store/flush-cutoffs';
 import type { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
-import { MAX_CLOCK_SKEW_MS } from '../../peers/receive-message.ts';
 import {
   ChangeListReader,
   ChangeListWriter,

@@ -12,8 +12,8 @@ import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CROSS_DATABASE_ERROR, TorcLimitError } from '../errors.ts';
 import { supportsCrossSlotCommands } from '../cross-slot/support.ts';
-import { ScriptResendNeededError } from '../routing/script-context.ts';
-import { withCrossSlotAdvice, unroutableError } from '../routing/shared-hash-range.ts';
+import { ScriptResendNeededError } from './script-context.ts';
+import { withCrossSlotAdvice, unroutableError } from './shared-hash-range.ts';
 import { keyArguments, singleKeyArgIndex, commandKeys } from '../table/keys.ts';
 
 const OTHER_SLOT =
