@@ -11,6 +11,7 @@ export type CommandArgValues = readonly (string | Uint8Array)[];
 
 export const SYNTAX_ERROR = 'ERR syntax error';
 export const NOT_AN_INTEGER = 'ERR value is not an integer or out of range';
+export const NOT_A_FLOAT = 'ERR value is not a valid float';
 
 /** Maximum length of an argument quoted in a message. */
 const SHOWN_BYTES = 128;

@@ -27,6 +27,10 @@ export class CommandAborted extends Error {
   override readonly name = 'CommandAborted';
 }
 
+export function abortCommand(error: string): never {
+  throw new CommandAborted(error);
+}
+
 /** Ends a command that Redis would run, because of a limit or restriction that only Torc has. */
 export class TorcLimitError extends CommandAborted {}
 

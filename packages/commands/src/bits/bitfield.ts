@@ -5,7 +5,7 @@ import type { Call } from '../call.ts';
 import { countHitOrMiss, readKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { runTimeSlicedSteps, type TimeSlicedSteps } from '../slicing/sliced.ts';
-import { ELEMENTS_PER_STEP } from '../slicing/yield-pacer.ts';
+import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { inWriteSet, openInPages, shouldEditInPages } from '../values/paged-string-edits.ts';
 import { isPagedString, openPagedString } from '../values/paged-string-reads.ts';
@@ -19,7 +19,7 @@ import {
 } from './bitfield-operations.ts';
 
 /** A call with at most this many arguments never yields, because each operation has at least three. */
-const MAX_ARGS_WITHOUT_YIELD: number = 3 * ELEMENTS_PER_STEP;
+const MAX_ARGS_WITHOUT_YIELD: number = 3 * ENTRIES_PER_YIELD;
 
 const bitfield: CommandTableRow = {
   name: 'bitfield',

@@ -1,14 +1,14 @@
 /** The arguments and the reply that HSCAN, SSCAN and ZSCAN share. */
 import { Glob } from '@torc/base/glob';
 import type { FieldValueMap } from '@torc/collections/field-value-map';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
+import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
 import { parseCursorArg, DEFAULT_KEYS_PER_SCAN_PAGE } from '../keys/scan.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
-import { clampToSafeInteger } from '../values/int64.ts';
+import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
+import { parseSafeIntegerArg } from '../values/number-args.ts';
 import { prependReplyHeader } from './prepend-reply-header.ts';
-import { ENTRIES_PER_YIELD } from './unexpired-entries.ts';
 
 export const SCAN_SYNTAX = 'key cursor:integer [MATCH pattern:pattern] [COUNT count:integer]';
 
@@ -91,10 +91,8 @@ export class ElementScan {
       const hasOperand = at + 1 < call.args.count;
       if (hasOperand && call.isWord(at, 'count')) {
         at += 1;
-        const count = call.int64(at);
-        if (count === undefined) throw new CommandAborted(NOT_AN_INTEGER);
-        if (count < 1) throw new CommandAborted(SYNTAX_ERROR);
-        this.#count = clampToSafeInteger(count);
+        this.#count = parseSafeIntegerArg(call.args, at);
+        if (this.#count < 1) throw new CommandAborted(SYNTAX_ERROR);
       } else if (hasOperand && call.isWord(at, 'match')) {
         at += 1;
         const glob = new Glob(call.copy(at));

@@ -2,7 +2,7 @@
 import { MAX_REPLY_BYTES, ReplyTooLong } from '@torc/wire/resp/reply-buffer';
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
-import { CommandAborted } from '../errors.ts';
+import { CommandAborted, abortCommand } from '../errors.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import { type Int64, INT64_MAX, INT64_MIN } from '../values/int64.ts';
 import type { RankIndexedEntries, UnexpiredEntries } from './unexpired-entries.ts';
@@ -16,8 +16,7 @@ export function requireCountWithinReplyLimit(count: number): void {
 }
 
 export function parseRandomCountArg(call: Call, arg: number): Int64 {
-  const count = call.int64(arg);
-  if (count === undefined) throw new CommandAborted(NOT_AN_INTEGER);
+  const count = call.int64(arg) ?? abortCommand(NOT_AN_INTEGER);
   if (count !== INT64_MIN) return count;
   throw new CommandAborted(`ERR value is out of range, value must between ${-INT64_MAX} and ${INT64_MAX}`);
 }

@@ -1,9 +1,7 @@
 /** Walks and samples the entries of a collection, without the expired fields that a hash may still store. */
 import type { FieldValueMap } from '@torc/collections/field-value-map';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
-
-/** The number of entries that a sliced command handles between two yields. */
-export const ENTRIES_PER_YIELD = 64;
+import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
 
 export type RankIndexedEntries = Pick<FieldValueMap, 'cursor' | 'count'>;
 

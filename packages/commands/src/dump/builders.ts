@@ -17,11 +17,11 @@ import type { CollectionType, CollectionItemsEvent, EntryId } from '@torc/rdb/ev
 import { argsFromValues } from '../args.ts';
 import type { Call } from '../call.ts';
 import { newCollection } from '../collection-access.ts';
-import { ENTRIES_PER_YIELD } from '../collection-reads/unexpired-entries.ts';
 import { CommandAborted } from '../errors.ts';
 import { MAX_EXPIRY_MS } from '../hashes/field-options.ts';
 import { updateKeyExpiryFromFieldTtls } from '../hashes/hash-access.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
+import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
 
 export const BAD_FORMAT_ERROR = 'ERR Bad data format';
 

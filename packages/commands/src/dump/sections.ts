@@ -4,8 +4,8 @@
  */
 import type { Cursor } from '@torc/collections/tree/cursor';
 import type { RdbOutput } from '@torc/rdb/write/rdb-output';
-import { ENTRIES_PER_YIELD } from '../collection-reads/unexpired-entries.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
+import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
 
 export interface RdbValueSection {
   readonly count: number;

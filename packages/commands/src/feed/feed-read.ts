@@ -12,10 +12,10 @@ import { concerns, type FeedFailure, type FeedPosition, positionOf, type ReadTai
 import type { FeedQuery } from '@torc/wire/peer/feed-messages';
 import { type CommandArgs, optionValueIndex, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { errorReplyOfException } from '../errors.ts';
+import { errorReplyOfException, abortCommand } from '../errors.ts';
 import { aclReadableKeyFilter } from '../keys/whole-database.ts';
 import { renderError, type ReplyRenderer, errorReplyOfRejection } from '../render.ts';
-import { abortCommand, parseSafeIntegerArg } from '../streams/stream-args.ts';
+import { parseSafeIntegerArg } from '../values/number-args.ts';
 import { cursorText, type FeedSelection, scopeMismatchOf, scopeOf } from './cursor-scope.ts';
 import { type FeedHost, PRESENT, readShares } from './feed-shares.ts';
 

@@ -16,9 +16,9 @@ import {
 import { permissionErrorOf } from '../acl/access-check.ts';
 import type { Call } from '../call.ts';
 import type { BlockingWatch, Command } from '../command.ts';
+import { abortCommand } from '../errors.ts';
 import { aclReadableKeyFilter } from '../keys/whole-database.ts';
 import type { ReplyRenderer } from '../render.ts';
-import { abortCommand } from '../streams/stream-args.ts';
 import { FeedRead, positionArgOf, tailReaderOf } from './feed-read.ts';
 
 type Result = FeedPage | FeedFailure | undefined;

@@ -3,7 +3,7 @@ import { formatAbsoluteValue } from '@torc/lua/numbers/format';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
-import { parseFloatArg, NOT_A_FLOAT } from '../sorted-sets/scores.ts';
+import { parseNumberArg } from '../sorted-sets/scores.ts';
 import { isValidPosition, type Position } from './geohash.ts';
 
 export const UNIT_SYNTAX = 'M | KM | FT | MI';
@@ -15,17 +15,11 @@ const METRES_PER_UNIT = [
   ['mi', 1609.34],
 ] as const;
 
-export function parseNumberArg(call: Call, arg: number, error: string): number {
-  const value = parseFloatArg(call.args, arg);
-  if (value === undefined) throw new CommandAborted(error);
-  return value;
-}
-
 /** Parses a longitude and the latitude that follows it. */
 export function parsePositionArgs(call: Call, arg: number): Position {
   const position = {
-    longitude: parseNumberArg(call, arg, NOT_A_FLOAT),
-    latitude: parseNumberArg(call, arg + 1, NOT_A_FLOAT),
+    longitude: parseNumberArg(call, arg),
+    latitude: parseNumberArg(call, arg + 1),
   };
   if (isValidPosition(position)) return position;
   const pair = `${fixedText(position.longitude, 6)},${fixedText(position.latitude, 6)}`;

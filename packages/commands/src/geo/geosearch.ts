@@ -5,9 +5,9 @@ import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { type CommandArgs, isKeywordArg } from '../args.ts';
 import type { Call } from '../call.ts';
 import { replyWithBulkString } from '../collection-access.ts';
-import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { YieldPacer, ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
 import { type TimeSlicedSteps, timeSlicedCommandHandler } from '../slicing/sliced.ts';
-import { lookUpSortedSet, MEMBERS_PER_YIELD, storeSortedSet } from '../sorted-sets/access.ts';
+import { lookUpSortedSet, storeSortedSet } from '../sorted-sets/access.ts';
 import { requireResultWithinMemoryLimit, mergeSortInSteps } from '../sorted-sets/sorting.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { coveringCells, distanceIfInsideArea } from './area.ts';
@@ -35,7 +35,7 @@ function* matchesOf(set: SortedSet | undefined, query: SearchQuery): Generator<M
     for (const members = set.from(set.countBelow(lowest, false)); members.next() && members.score < end;) {
       const { score } = members;
       const distanceM = distanceIfInsideArea(area, positionOfGeohashScore(score));
-      if (++work % MEMBERS_PER_YIELD === 0) yield undefined;
+      if (++work % ENTRIES_PER_YIELD === 0) yield undefined;
       if (distanceM === undefined) continue;
       yield { member: members.member, score, distanceM };
       if (--left === 0) return;
@@ -95,7 +95,7 @@ function* search(call: Call, form: SearchCommand, acceptsStore: boolean): TimeSl
   call.reply.array(matches.length);
   for (const [index, match] of matches.entries()) {
     replyMatch(call.reply, query, match);
-    if ((index + 1) % MEMBERS_PER_YIELD === 0) yield;
+    if ((index + 1) % ENTRIES_PER_YIELD === 0) yield;
   }
 }
 

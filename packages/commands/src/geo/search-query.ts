@@ -3,9 +3,10 @@ import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
-import { parseIntegerArg } from '../lists/list-args.ts';
+import { parseNumberArg } from '../sorted-sets/scores.ts';
+import { parseSafeIntegerArg } from '../values/number-args.ts';
 import type { SearchArea, SearchShape } from './area.ts';
-import { parseNumberArg, parsePositionArgs, parseUnitArgAsMetres } from './geo-values.ts';
+import { parsePositionArgs, parseUnitArgAsMetres } from './geo-values.ts';
 import { memberPosition } from './geoadd.ts';
 import type { Position } from './geohash.ts';
 
@@ -79,7 +80,7 @@ export class SearchQuery {
   #parseCommon(arg: number): number {
     const call = this.#call;
     if (this.#isOption(arg, 'count', 1)) {
-      this.count = parseIntegerArg(call, arg + 1);
+      this.count = parseSafeIntegerArg(call.args, arg + 1);
       if (this.count <= 0) throw new CommandAborted('ERR COUNT must be > 0');
       return 2;
     }

@@ -1,8 +1,9 @@
 /** Parses the arguments of the commands with a FIELDS clause, with the errors of Redis 8.8 in their order. */
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
-import { CommandAborted, wrongArity } from '../errors.ts';
+import { CommandAborted, wrongArity, abortCommand } from '../errors.ts';
 import { invalidExpiryError, expiryOption, type ExpiryOption, expiryTimeMsOf } from '../values/expiry.ts';
+import { parseCountArg } from '../values/number-args.ts';
 
 export const FIELDS_SYNTAX = 'FIELDS {numfields:integer field ...}';
 
@@ -22,16 +23,14 @@ export interface FieldArgIndexRange {
 /** Parses a FIELDS clause that follows the key and ends the command. */
 export function parseFieldsClause(call: Call): FieldArgIndexRange {
   if (!call.isWord(2, 'fields')) abort('Mandatory argument FIELDS is missing or not at the right position');
-  const count = call.int64(3);
-  if (count === undefined || count < 1) abort('Number of fields must be a positive integer');
+  const count = parseCountArg(call, 3, 1, 'ERR Number of fields must be a positive integer');
   if (count !== call.args.count - 4) abort('The `numfields` parameter must match the number of arguments');
   return { first: 4, end: call.args.count };
 }
 
 /** Returns the Unix time in ms that an argument specifies. It may lie in the past, but is never 0. */
 export function parseFieldExpiryArg(call: Call, arg: number, unit: ExpiryOption, command: string): number {
-  const amount = call.int64(arg);
-  if (amount === undefined) throw new CommandAborted(NOT_AN_INTEGER);
+  const amount = call.int64(arg) ?? abortCommand(NOT_AN_INTEGER);
   if (amount < 0) abort('invalid expire time, must be >= 0');
   const moment = expiryTimeMsOf(unit, amount, call.node.wallMs());
   if (moment === undefined || moment > MAX_EXPIRY_MS) throw new CommandAborted(invalidExpiryError(command));

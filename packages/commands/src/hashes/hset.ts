@@ -2,7 +2,7 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { ByteSpan } from '@torc/collections/pages/span';
 import type { Hash } from '@torc/collections/types/hash';
-import { NOT_AN_INTEGER } from '../args.ts';
+import { NOT_AN_INTEGER, NOT_A_FLOAT } from '../args.ts';
 import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { argBytes, argBytesWithinValueSizeLimit, replyWithBulkString } from '../collection-access.ts';
@@ -145,7 +145,7 @@ const hincrbyfloat: CommandTableRow = {
   run(call): void {
     const { reply } = call;
     const by = floatIn(argBytes(call, 3));
-    if (by === undefined) return reply.error('ERR value is not a valid float');
+    if (by === undefined) return reply.error(NOT_A_FLOAT);
     if (by === 'infinite') return reply.error('ERR value is NaN or Infinity');
     const hash = openHash(call) ?? newHash(call);
     const field = argBytesWithinValueSizeLimit(call, 2);

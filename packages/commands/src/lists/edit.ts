@@ -3,7 +3,7 @@ import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, removeElements } from '@torc/
 import { deleteIfEmpty, argBytesWithinValueSizeLimit, openCollection } from '../collection-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { OK_REPLY, type CommandTableRow } from '../table/row.ts';
-import { parseIntegerArg } from './list-args.ts';
+import { parseSafeIntegerArg } from '../values/number-args.ts';
 import { cursorAtIndex, resolveIndexRange } from './read.ts';
 
 const lset: CommandTableRow = {
@@ -19,7 +19,7 @@ const lset: CommandTableRow = {
   run(call): void {
     const list = openCollection(call, 1, EMPTY_LIST_TEMPLATE);
     if (list === undefined) return call.reply.error('ERR no such key');
-    const cursor = cursorAtIndex(list, parseIntegerArg(call, 2));
+    const cursor = cursorAtIndex(list, parseSafeIntegerArg(call.args, 2));
     if (cursor === undefined) return call.reply.error('ERR index out of range');
     cursor.replace(argBytesWithinValueSizeLimit(call, 3));
     notifyKeyspaceEvent(call, 'lset', 1);
@@ -37,8 +37,8 @@ const ltrim: CommandTableRow = {
   keySpecs: [{ flags: ['RW', 'delete'] }],
   replyIfChanged: OK_REPLY,
   run(call): void {
-    const start = parseIntegerArg(call, 2);
-    const stop = parseIntegerArg(call, 3);
+    const start = parseSafeIntegerArg(call.args, 2);
+    const stop = parseSafeIntegerArg(call.args, 3);
     const list = openCollection(call, 1, EMPTY_LIST_TEMPLATE);
     if (list === undefined) return call.reply.ok();
     const length = list.tree(ELEMENTS_TREE_INDEX).count;

@@ -1,6 +1,7 @@
 /** LMOVE and RPOPLPUSH, and their blocking forms. */
 import { LIST } from '@torc/base/record/value-type';
 import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, type ListEnd, pushElement } from '@torc/collections/types/list';
+import { SYNTAX_ERROR } from '../args.ts';
 import { blockingSpecOnSourceKey } from '../blocking-specs/standard-forms.ts';
 import { parseTimeoutArg } from '../blocking-specs/timeout.ts';
 import type { Call } from '../call.ts';
@@ -11,8 +12,8 @@ import {
   openOrCreateCollection,
   replyWithBulkString,
 } from '../collection-access.ts';
+import { abortCommand } from '../errors.ts';
 import type { CommandTableRow } from '../table/row.ts';
-import { parseListEndArg } from './list-args.ts';
 import { removePoppedElements } from './pop.ts';
 
 const [SOURCE, DESTINATION] = [1, 2];
@@ -30,6 +31,11 @@ function move(call: Call, from: ListEnd, to: ListEnd): void {
   pushElement(destination, to, isRotation ? element.copy() : element);
   notifyCollectionChange(call, to === 'left' ? 'lpush' : 'rpush', DESTINATION, destination);
   removePoppedElements(call, SOURCE, source, from, 1);
+}
+
+function parseListEndArg(call: Call, arg: number): ListEnd {
+  if (call.isWord(arg, 'left')) return 'left';
+  return call.isWord(arg, 'right') ? 'right' : abortCommand(SYNTAX_ERROR);
 }
 
 const MOVES = {

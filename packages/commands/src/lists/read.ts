@@ -6,8 +6,9 @@ import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from '../call.ts';
 import { lookUpCollection, replyWithBulkString } from '../collection-access.ts';
 import { type TimeSlicedSteps, timeSlicedCommandHandler } from '../slicing/sliced.ts';
+import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
 import type { CommandTableRow } from '../table/row.ts';
-import { ELEMENTS_PER_YIELD, parseIntegerArg } from './list-args.ts';
+import { parseSafeIntegerArg } from '../values/number-args.ts';
 
 /** Returns a cursor at an element, or `undefined` if there is none. A negative index counts from the right end. */
 export function cursorAtIndex(list: Collection, index: number): Cursor | undefined {
@@ -37,7 +38,7 @@ export function* replyElements(
   call.reply.array(count);
   const cursor = list.tree(ELEMENTS_TREE_INDEX).cursor();
   if (count > 0) cursor.seekRank(first);
-  for (let left = count; left > 0; left -= ELEMENTS_PER_YIELD) {
+  for (let left = count; left > 0; left -= ENTRIES_PER_YIELD) {
     if (left < count) yield;
     replyStep(call.reply, cursor, left, isForward);
   }
@@ -45,7 +46,7 @@ export function* replyElements(
 
 /** Does not move beyond the last of the `left` elements, because that could read another page. */
 function replyStep(reply: ReplyBuffer, cursor: Cursor, left: number, isForward: boolean): void {
-  for (let done = 1; done <= ELEMENTS_PER_YIELD; done += 1) {
+  for (let done = 1; done <= ENTRIES_PER_YIELD; done += 1) {
     replyWithBulkString(reply, cursor.value());
     if (done === left) return;
     if (isForward) cursor.next();
@@ -74,7 +75,7 @@ const lindex: CommandTableRow = {
   keySpecs: [{ flags: ['RO', 'access'] }],
   run(call): void {
     const list = lookUpCollection(call, 1, EMPTY_LIST_TEMPLATE);
-    const cursor = list && cursorAtIndex(list, parseIntegerArg(call, 2));
+    const cursor = list && cursorAtIndex(list, parseSafeIntegerArg(call.args, 2));
     if (cursor === undefined) call.reply.null();
     else replyWithBulkString(call.reply, cursor.value());
   },
@@ -89,8 +90,8 @@ const lrange: CommandTableRow = {
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'] }],
   ...timeSlicedCommandHandler(function* (call) {
-    const start = parseIntegerArg(call, 2);
-    const stop = parseIntegerArg(call, 3);
+    const start = parseSafeIntegerArg(call.args, 2);
+    const stop = parseSafeIntegerArg(call.args, 3);
     const list = lookUpCollection(call, 1, EMPTY_LIST_TEMPLATE);
     if (list === undefined) return call.reply.array(0);
     const { first, count } = resolveIndexRange(list.tree(ELEMENTS_TREE_INDEX).count, start, stop);

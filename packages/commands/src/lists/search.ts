@@ -16,7 +16,7 @@ import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { type TimeSlicedSteps, timeSlicedCommandHandler } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
-import { parseCountArg, parseIntegerArg } from './list-args.ts';
+import { parseSafeIntegerArg, parseCountArg } from '../values/number-args.ts';
 
 const ZERO_RANK =
   "ERR RANK can't be zero: use 1 to start from the first match, 2 from the second ... or use negative to start from the end of the list";
@@ -85,7 +85,7 @@ function positionOptions(call: Call): PositionOptions {
   const options: PositionOptions = { rank: 1, count: undefined, maxLength: 0 };
   for (let arg = 3; arg < call.args.count; arg += 2) {
     if (arg + 1 === call.args.count) throw new CommandAborted(SYNTAX_ERROR);
-    if (call.isWord(arg, 'rank')) options.rank = parseIntegerArg(call, arg + 1);
+    if (call.isWord(arg, 'rank')) options.rank = parseSafeIntegerArg(call.args, arg + 1);
     else if (call.isWord(arg, 'count')) options.count = parseCountArg(call, arg + 1, 0, "ERR COUNT can't be negative");
     else if (call.isWord(arg, 'maxlen'))
       options.maxLength = parseCountArg(call, arg + 1, 0, "ERR MAXLEN can't be negative");
@@ -158,7 +158,7 @@ const lrem: CommandTableRow = {
   writes: true,
   keySpecs: [{ flags: ['RW', 'delete'] }],
   ...timeSlicedCommandHandler(function* (call) {
-    const count = parseIntegerArg(call, 2);
+    const count = parseSafeIntegerArg(call.args, 2);
     const list = openCollection(call, 1, EMPTY_LIST_TEMPLATE);
     if (list === undefined) return call.reply.integer(0);
     const search = new Search(list, argBytes(call, 3), count >= 0);

@@ -11,10 +11,10 @@ import {
   replyWithBulkString,
 } from '../collection-access.ts';
 import { requireCountWithinReplyLimit } from '../collection-reads/random-entries.ts';
-import { ENTRIES_PER_YIELD } from '../collection-reads/unexpired-entries.ts';
 import { removeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
 import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { newSet, openSet } from './set-access.ts';
 import { replyMembers } from './smembers.ts';

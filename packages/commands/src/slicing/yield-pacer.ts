@@ -1,5 +1,7 @@
 /** Decides when a command that builds a collection yields. It stores pages only at a yield, so bytes count too. */
-export const ELEMENTS_PER_STEP = 64;
+
+/** The number of entries, elements or members that a sliced command handles between two yields. */
+export const ENTRIES_PER_YIELD = 64;
 
 /** An element counts once more for each multiple of this size. */
 const BYTES_PER_WORK = 4096;
@@ -10,7 +12,7 @@ export class YieldPacer {
   /** Counts one element, and returns whether the command should yield now. */
   shouldYield(elementBytes: number): boolean {
     this.#work += 1 + Math.floor(elementBytes / BYTES_PER_WORK);
-    if (this.#work < ELEMENTS_PER_STEP) return false;
+    if (this.#work < ENTRIES_PER_YIELD) return false;
     this.#work = 0;
     return true;
   }

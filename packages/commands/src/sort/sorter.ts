@@ -1,8 +1,8 @@
 /** Computes the result of one SORT in memory, within limits. Elements and values have one character per byte. */
 import type { Call } from '../call.ts';
-import { ENTRIES_PER_YIELD } from '../collection-reads/unexpired-entries.ts';
 import { CommandAborted, TorcLimitError } from '../errors.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
+import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
 import { KeyPattern, bytesAsText } from './key-pattern.ts';
 import { mergeSort } from './merge-sort.ts';
 import type { SortOptions } from './sort-options.ts';

@@ -7,9 +7,6 @@ import { deleteKey, removeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 
-/** The number of members that a long command handles between two yields. */
-export const MEMBERS_PER_YIELD = 64;
-
 export function openSortedSet(call: Call, arg: number): SortedSet | undefined {
   const collection = openCollection(call, arg, EMPTY_SORTED_SET_TEMPLATE);
   return collection === undefined ? undefined : new SortedSet(collection);

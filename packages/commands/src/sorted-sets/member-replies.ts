@@ -4,7 +4,8 @@ import type { MemberCursor, SortedSet } from '@torc/collections/types/sorted-set
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { replyWithBulkString } from '../collection-access.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
-import { MEMBERS_PER_YIELD, type RankRange } from './access.ts';
+import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
+import type { RankRange } from './access.ts';
 import { replyScore } from './scores.ts';
 
 /** With `flat`, members and scores alternate in one array. With `pairs`, each member has its own array. */
@@ -41,6 +42,6 @@ export function* replyMembers(
     members.next();
     if (layout === 'members') replyWithBulkString(reply, members.member);
     else replyMember(reply, layout, members.member, members.score);
-    if (done % MEMBERS_PER_YIELD === 0) yield;
+    if (done % ENTRIES_PER_YIELD === 0) yield;
   }
 }

@@ -4,9 +4,9 @@
 import { formatNumber } from '@torc/lua/numbers/format';
 import { parseNumberPrefix } from '@torc/lua/numbers/parse';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
-import { argText, type CommandArgs, parseInt64Arg } from '../args.ts';
-
-export const NOT_A_FLOAT = 'ERR value is not a valid float';
+import { argText, type CommandArgs, parseInt64Arg, NOT_A_FLOAT } from '../args.ts';
+import type { Call } from '../call.ts';
+import { abortCommand } from '../errors.ts';
 
 /** One end of a range of scores. */
 export interface ScoreBound {
@@ -20,8 +20,13 @@ const POINT = 0x2e;
 const ZERO_TEXT = /^[+-]?(?:[0.]+(?:e|$)|0x[0.]+(?:p|$))/i;
 const INFINITE_TEXT = /^[+-]?i/i;
 
+/** Aborts the command with `error` unless the argument is a valid score. */
+export function parseNumberArg({ args }: Call, arg: number, error: string = NOT_A_FLOAT): number {
+  return parseFloatArg(args, arg) ?? abortCommand(error);
+}
+
 /** Returns `undefined` for NaN, for surrounding spaces, and for a number that overflows or underflows to zero. */
-export function parseFloatArg(args: CommandArgs, arg: number): number | undefined {
+function parseFloatArg(args: CommandArgs, arg: number): number | undefined {
   const short = shortDecimalAt(args, arg);
   if (short !== undefined) return short;
   const text = argText(args, arg);

@@ -14,7 +14,7 @@ import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { runTimeSlicedSteps, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { newSortedSet, openSortedSet } from './access.ts';
-import { parseFloatArg, NOT_A_FLOAT, replyScore } from './scores.ts';
+import { replyScore, parseNumberArg } from './scores.ts';
 
 /** The options of ZADD. Each is the bit flag at its index in `OPTION_WORDS`. */
 export const ZADD_FLAG_NX = 1;
@@ -45,13 +45,7 @@ function parseAndAdd(call: Call, impliedOptions: number): void {
   }
   const error = optionsError(options, args.count - first);
   if (error !== undefined) return reply.error(error);
-  new ZaddOperation(call, options, first, 2, scoreAt).run();
-}
-
-function scoreAt({ args }: Call, arg: number): number {
-  const score = parseFloatArg(args, arg);
-  if (score === undefined) throw new CommandAborted(NOT_A_FLOAT);
-  return score;
+  new ZaddOperation(call, options, first, 2, parseNumberArg).run();
 }
 
 function optionsError(options: number, restCount: number): string | undefined {
@@ -71,14 +65,14 @@ export class ZaddOperation {
   readonly width: number;
   readonly #call: Call;
   readonly #options: number;
-  readonly #parseScore: typeof scoreAt;
+  readonly #parseScore: typeof parseNumberArg;
   readonly #scores: number[] = [];
   #added = 0;
   #changed = 0;
   #lastScore: number | undefined;
 
   /** `parseScore` receives the index of a member's first argument. */
-  constructor(call: Call, options: number, first: number, width: number, parseScore: typeof scoreAt) {
+  constructor(call: Call, options: number, first: number, width: number, parseScore: typeof parseNumberArg) {
     this.first = first;
     this.width = width;
     this.#call = call;

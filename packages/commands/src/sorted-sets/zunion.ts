@@ -4,15 +4,16 @@ import { SET, SORTED_SET } from '@torc/base/record/value-type';
 import type { ByteSpan } from '@torc/collections/pages/span';
 import { SortedSet } from '@torc/collections/types/sorted-set';
 import type { NodeLimits } from '@torc/node/limits';
-import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
+import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { openCollectionOfAnyType, openCollectionsOfInputKeys } from '../collection-access.ts';
 import { CommandAborted, WRONG_TYPE } from '../errors.ts';
 import { countHitOrMiss } from '../key-access.ts';
-import { parseCountArg } from '../lists/list-args.ts';
 import { type TimeSlicedSteps, timeSlicedCommandHandler } from '../slicing/sliced.ts';
+import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
 import type { CommandTableRow } from '../table/row.ts';
-import { MEMBERS_PER_YIELD, storeSortedSet } from './access.ts';
+import { parseSafeIntegerArg, parseCountArg } from '../values/number-args.ts';
+import { storeSortedSet } from './access.ts';
 import {
   type SetOperationRequest,
   difference,
@@ -23,7 +24,7 @@ import {
   union,
 } from './combine.ts';
 import { memberScoreLayoutOf, writeMemberArrayHeader } from './member-replies.ts';
-import { parseFloatArg, replyScore } from './scores.ts';
+import { replyScore, parseNumberArg } from './scores.ts';
 import { requireResultWithinMemoryLimit, mergeSortInSteps } from './sorting.ts';
 
 const AGGREGATES = ['sum', 'min', 'max'] as const;
@@ -57,7 +58,7 @@ function* parseRequest(call: Call, operation: Operation, form: Form): TimeSliced
   for (let arg = firstKey + sources.length; arg < count; arg += 1) {
     const operand = arg + 1;
     if (isWeighed && arg + sources.length < count && call.isWord(arg, 'weights')) {
-      weights = sources.map((_, index) => weightAt(call, operand + index));
+      weights = sources.map((_, index) => parseNumberArg(call, operand + index, 'ERR weight value is not a float'));
       arg += sources.length;
     } else if (isWeighed && operand < count && call.isWord(arg, 'aggregate')) {
       aggregate = AGGREGATES.find((word) => call.isWord(operand, word));
@@ -74,11 +75,10 @@ function* parseRequest(call: Call, operation: Operation, form: Form): TimeSliced
 }
 
 function lookUpSources(call: Call, firstKey: number, name: string): TimeSlicedSteps<(SetOperationInput | undefined)[]> {
-  const count = call.int64(firstKey - 1);
-  if (count === undefined) throw new CommandAborted(NOT_AN_INTEGER);
+  const count = parseSafeIntegerArg(call.args, firstKey - 1);
   if (count < 1) throw new CommandAborted(`ERR at least 1 input key is needed for '${name}' command`);
   if (count > call.args.count - firstKey) throw new CommandAborted(SYNTAX_ERROR);
-  return openCollectionsOfInputKeys(call, firstKey, firstKey + Number(count), (arg) => {
+  return openCollectionsOfInputKeys(call, firstKey, firstKey + count, (arg) => {
     const collection = openCollectionOfAnyType(call, arg);
     const { live, type } = call.view;
     countHitOrMiss(call, arg, live);
@@ -86,12 +86,6 @@ function lookUpSources(call: Call, firstKey: number, name: string): TimeSlicedSt
     if (collection === undefined || (type !== SET && type !== SORTED_SET)) throw new CommandAborted(WRONG_TYPE);
     return type === SET ? unsortedSetAsOperationInput(collection) : new SortedSet(collection);
   });
-}
-
-function weightAt(call: Call, arg: number): number {
-  const weight = parseFloatArg(call.args, arg);
-  if (weight === undefined) throw new CommandAborted('ERR weight value is not a float');
-  return weight;
 }
 
 /** A result in memory. Its members are strings of one character a byte, which compare as the bytes do. */
@@ -161,7 +155,7 @@ function readingRow(name: Operation): CommandTableRow {
         if (layout === 'pairs') reply.array(2);
         reply.byteString(member.name);
         if (request.withScores) replyScore(reply, member.score);
-        if ((index + 1) % MEMBERS_PER_YIELD === 0) yield;
+        if ((index + 1) % ENTRIES_PER_YIELD === 0) yield;
       }
     }),
   };

@@ -1,6 +1,7 @@
 /** The options of XREAD and XREADGROUP, and the position of their keys. */
 import { type CommandArgs, isKeywordArg, SYNTAX_ERROR } from '../args.ts';
-import { abortCommand, parseSafeIntegerArg } from './stream-args.ts';
+import { abortCommand } from '../errors.ts';
+import { parseSafeIntegerArg } from '../values/number-args.ts';
 
 export interface XreadOptions {
   /** The maximum number of entries from each stream. */

@@ -3,13 +3,10 @@ import { Stream, EMPTY_STREAM_TEMPLATE } from '@torc/collections/types/stream';
 import { type Consumer, StreamGroup } from '@torc/collections/types/stream-group';
 import type { Call } from '../call.ts';
 import { argBytes, argBytesWithinValueSizeLimit, lookUpCollection, openCollection } from '../collection-access.ts';
+import { abortCommand } from '../errors.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
-import { abortCommand } from './stream-args.ts';
 
 export const NO_SUCH_KEY = 'ERR no such key';
-
-/** A sliced command yields after this many entries. */
-export const ENTRIES_PER_YIELD = 64;
 
 /** A consumer that polls in vain is recorded as seen only this often, because each record is a durable write. */
 const EMPTY_POLL_INTERVAL_MS = 1000;

@@ -8,8 +8,7 @@ import {
   ZERO_ID,
 } from '@torc/collections/types/stream-id';
 import { argText, type CommandArgs, parseInt64Arg, NOT_AN_INTEGER } from '../args.ts';
-import { CommandAborted } from '../errors.ts';
-import { clampToSafeInteger } from '../values/int64.ts';
+import { abortCommand } from '../errors.ts';
 
 const INVALID_ID = 'ERR Invalid stream ID specified as stream command argument';
 
@@ -18,10 +17,6 @@ const MAX_ID_CHARS = 127;
 const SAFE_DIGITS = 15;
 const DASH = 0x2d;
 const ZERO = 0x30;
-
-export function abortCommand(error: string): never {
-  throw new CommandAborted(error);
-}
 
 /** Whether an argument consists of this one character. */
 export function argEqualsChar({ bytes, starts, ends }: CommandArgs, arg: number, symbol: string): boolean {
@@ -32,11 +27,6 @@ export function argEqualsChar({ bytes, starts, ends }: CommandArgs, arg: number,
 export function parseLongArg(args: CommandArgs, arg: number, error: string = NOT_AN_INTEGER): NumberOrBigInt64 {
   const value = parseInt64Arg(args, arg) ?? abortCommand(error);
   return typeof value === 'number' ? value : narrowBigIntToNumberIfSafe(value);
-}
-
-/** Like `parseLongArg`, for a count or a time, where the nearest safe integer has the same effect. */
-export function parseSafeIntegerArg(args: CommandArgs, arg: number, error: string = NOT_AN_INTEGER): number {
-  return clampToSafeInteger(parseInt64Arg(args, arg) ?? abortCommand(error));
 }
 
 /** Parses `ms` or `ms-sequence`, after the argument's first `skipBytes`. */

@@ -4,10 +4,13 @@
  */
 import { ConsumerGroupLag } from '@torc/collections/types/consumer-group-lag';
 import { SYNTAX_ERROR } from '../args.ts';
+import { abortCommand } from '../errors.ts';
 import { timeSlicedCommandHandler } from '../slicing/sliced.ts';
+import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
 import { type CommandTableRow, OK_REPLY } from '../table/row.ts';
-import { createConsumerOrMarkSeen, ENTRIES_PER_YIELD, requireGroup } from './stream-access.ts';
-import { abortCommand, parseIdArg, parseLongArg, parseSafeIntegerArg } from './stream-args.ts';
+import { parseSafeIntegerArg } from '../values/number-args.ts';
+import { createConsumerOrMarkSeen, requireGroup } from './stream-access.ts';
+import { parseIdArg, parseLongArg } from './stream-args.ts';
 
 const ARGS_PER_ENTRY = 3;
 

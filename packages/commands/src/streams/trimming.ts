@@ -2,9 +2,11 @@
 import { entryIdAt, type Stream } from '@torc/collections/types/stream';
 import type { StreamId } from '@torc/collections/types/stream-id';
 import { type CommandArgs, isKeywordArg } from '../args.ts';
+import { abortCommand } from '../errors.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
+import { parseSafeIntegerArg } from '../values/number-args.ts';
 import { parseEntryDeletionPolicyArg, type EntryDeletionPolicy, GroupsReferringToEntryFinder } from './references.ts';
-import { abortCommand, parseSafeIntegerArg, parseIdArg, argEqualsChar } from './stream-args.ts';
+import { parseIdArg, argEqualsChar } from './stream-args.ts';
 
 /**
  * `~` leaves a surplus that has fewer entries and fewer bytes than a block, as Redis does with its default settings.

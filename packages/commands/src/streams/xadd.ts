@@ -6,13 +6,13 @@ import { SYNTAX_ERROR } from '../args.ts';
 import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import { argBytesWithinValueSizeLimit, newCollection, notifyCollectionChange } from '../collection-access.ts';
-import { wrongArity } from '../errors.ts';
+import { wrongArity, abortCommand } from '../errors.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { runTimeSlicedSteps, timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { ENTRY_DELETION_POLICY_SYNTAX } from './references.ts';
 import { NO_SUCH_KEY, openStream } from './stream-access.ts';
-import { abortCommand, parseIdArg, argEqualsChar, parseLongArg, parseIdWithWildcardSequence } from './stream-args.ts';
+import { parseIdArg, argEqualsChar, parseLongArg, parseIdWithWildcardSequence } from './stream-args.ts';
 import { replyId } from './stream-reply.ts';
 import { TrimOptions } from './trimming.ts';
 

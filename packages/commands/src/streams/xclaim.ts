@@ -3,19 +3,14 @@ import type { Consumer, PendingStreamEntry, StreamGroup } from '@torc/collection
 import { addInteger64, type NumberOrBigInt64, type StreamId, ZERO_ID } from '@torc/collections/types/stream-id';
 import { parseInt64Arg, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
-import { YieldPacer } from '../slicing/yield-pacer.ts';
+import { abortCommand } from '../errors.ts';
+import { YieldPacer, ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { INT64_MAX } from '../values/int64.ts';
-import { requireGroup, createConsumerOrMarkSeen, ENTRIES_PER_YIELD } from './stream-access.ts';
-import {
-  abortCommand,
-  parseSafeIntegerArg,
-  parseIdArg,
-  parseLongArg,
-  parseId,
-  parseStartIdArg,
-} from './stream-args.ts';
+import { parseSafeIntegerArg } from '../values/number-args.ts';
+import { requireGroup, createConsumerOrMarkSeen } from './stream-access.ts';
+import { parseIdArg, parseLongArg, parseId, parseStartIdArg } from './stream-args.ts';
 import { replyEntry, replyId } from './stream-reply.ts';
 
 /** XAUTOCLAIM examines this many pending entries for each one that it may claim. */

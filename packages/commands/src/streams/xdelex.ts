@@ -3,24 +3,25 @@ import type { Stream } from '@torc/collections/types/stream';
 import type { StreamGroup } from '@torc/collections/types/stream-group';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
+import { abortCommand } from '../errors.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
 import type { CommandTableRow } from '../table/row.ts';
+import { parseCountArg } from '../values/number-args.ts';
 import {
   ENTRY_DELETION_POLICY_SYNTAX,
   parseEntryDeletionPolicyArg,
   type EntryDeletionPolicy,
   GroupsReferringToEntryFinder,
 } from './references.ts';
-import { findGroup, lookUpStream, openStream, ENTRIES_PER_YIELD } from './stream-access.ts';
-import { abortCommand, parseSafeIntegerArg, parseIdArg } from './stream-args.ts';
+import { findGroup, lookUpStream, openStream } from './stream-access.ts';
+import { parseIdArg } from './stream-args.ts';
 
 /** The reply for each ID. */
 const NOT_FOUND = -1;
 const DELETED = 1;
 const STILL_REFERENCED = 2;
-
-const INVALID_COUNT = 'ERR Number of IDs must be a positive integer';
 
 const SHARED: Partial<CommandTableRow> = {
   complexity: 'O(log N) per ID; with DELREF or ACKED, per ID and group',
@@ -106,8 +107,7 @@ function parseDeletion(call: Call, firstOption: number): Deletion {
   for (let arg = firstOption; arg < args.count;) {
     if (call.isWord(arg, 'ids') && arg + 1 < args.count) {
       first = arg + 2;
-      count = parseSafeIntegerArg(args, arg + 1, INVALID_COUNT);
-      if (count < 1) abortCommand(INVALID_COUNT);
+      count = parseCountArg(call, arg + 1, 1, 'ERR Number of IDs must be a positive integer');
       if (count > args.count - first) abortCommand('ERR The `numids` parameter must match the number of arguments');
       arg = first + count;
     } else {

@@ -4,18 +4,13 @@ import { StreamGroup } from '@torc/collections/types/stream-group';
 import { type NumberOrBigInt64, ZERO_ID } from '@torc/collections/types/stream-id';
 import type { Call } from '../call.ts';
 import { argBytes, argBytesWithinValueSizeLimit, newCollection, notifyCollectionChange } from '../collection-access.ts';
-import { subcommandSyntaxError } from '../errors.ts';
+import { subcommandSyntaxError, abortCommand } from '../errors.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
 import type { ContainerCommandRow } from '../table/row.ts';
-import {
-  createConsumer,
-  findGroup,
-  openStream,
-  requireConsumerGroupOfSubcommand,
-  ENTRIES_PER_YIELD,
-} from './stream-access.ts';
-import { abortCommand, parseIdArg, argEqualsChar, parseLongArg, parseIdOrMinMaxArg } from './stream-args.ts';
+import { createConsumer, findGroup, openStream, requireConsumerGroupOfSubcommand } from './stream-access.ts';
+import { parseIdArg, argEqualsChar, parseLongArg, parseIdOrMinMaxArg } from './stream-args.ts';
 
 const NEEDS_KEY =
   'ERR The XGROUP subcommand requires the key to exist. Note that for CREATE you may want to use the MKSTREAM option to create an empty stream automatically.';

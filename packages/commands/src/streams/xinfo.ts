@@ -6,11 +6,11 @@ import { ConsumerGroupLag } from '@torc/collections/types/consumer-group-lag';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from '../call.ts';
 import { replyWithBulkString } from '../collection-access.ts';
-import { subcommandSyntaxError } from '../errors.ts';
+import { subcommandSyntaxError, abortCommand } from '../errors.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { ContainerCommandRow } from '../table/row.ts';
+import { parseSafeIntegerArg } from '../values/number-args.ts';
 import { lookUpStream, NO_SUCH_KEY, requireConsumerGroupOfSubcommand } from './stream-access.ts';
-import { abortCommand, parseSafeIntegerArg } from './stream-args.ts';
 import { replyEntries, replyEntry, replyId } from './stream-reply.ts';
 import { visitPendingEntries } from './xpending.ts';
 

@@ -8,10 +8,13 @@ import type {
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argBytes, replyWithBulkString } from '../collection-access.ts';
+import { abortCommand } from '../errors.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
+import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
 import type { CommandTableRow } from '../table/row.ts';
-import { requireGroup, ENTRIES_PER_YIELD } from './stream-access.ts';
-import { abortCommand, parseSafeIntegerArg, parseEndIdArg, parseStartIdArg } from './stream-args.ts';
+import { parseSafeIntegerArg } from '../values/number-args.ts';
+import { requireGroup } from './stream-access.ts';
+import { parseEndIdArg, parseStartIdArg } from './stream-args.ts';
 import { replyId } from './stream-reply.ts';
 
 export const xpending: CommandTableRow = {

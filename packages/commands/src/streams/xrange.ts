@@ -1,10 +1,12 @@
 /** XLEN, XRANGE and XREVRANGE. */
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
+import { abortCommand } from '../errors.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
+import { parseSafeIntegerArg } from '../values/number-args.ts';
 import { lookUpStream } from './stream-access.ts';
-import { abortCommand, parseSafeIntegerArg, parseEndIdArg, parseStartIdArg } from './stream-args.ts';
+import { parseEndIdArg, parseStartIdArg } from './stream-args.ts';
 import { replyEntries } from './stream-reply.ts';
 
 const xlen: CommandTableRow = {

@@ -6,6 +6,7 @@ import type { CommandArgValues } from '../args.ts';
 import { sliceArgs } from '../blocking-specs/standard-forms.ts';
 import type { Call } from '../call.ts';
 import { openCollectionOfAnyType } from '../collection-access.ts';
+import { abortCommand } from '../errors.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
@@ -13,7 +14,7 @@ import { streamReadBlockingSpec, maxEntriesPerStreamOf } from './read-blocking.t
 import { parseReadOptions, streamKeys } from './read-options.ts';
 import { XreadReplyWriter } from './xread-reply-writer.ts';
 import { lookUpStream, openStream } from './stream-access.ts';
-import { abortCommand, parseIdArg, argEqualsChar } from './stream-args.ts';
+import { parseIdArg, argEqualsChar } from './stream-args.ts';
 import { replyEntries } from './stream-reply.ts';
 
 export const xread: CommandTableRow = {

@@ -7,6 +7,7 @@ import { ConsumerGroupLag } from '@torc/collections/types/consumer-group-lag';
 import { argText } from '../args.ts';
 import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
+import { abortCommand } from '../errors.ts';
 import { readKey } from '../key-access.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
@@ -15,7 +16,7 @@ import { streamReadBlockingSpec, maxEntriesPerStreamOf } from './read-blocking.t
 import { parseReadOptions, type XreadOptions, streamKeys } from './read-options.ts';
 import { XreadReplyWriter } from './xread-reply-writer.ts';
 import { findGroup, lookUpStream, noGroupError, openStream, createConsumerOrMarkSeen } from './stream-access.ts';
-import { abortCommand, parseIdArg, argEqualsChar } from './stream-args.ts';
+import { parseIdArg, argEqualsChar } from './stream-args.ts';
 import { replyEntry } from './stream-reply.ts';
 
 interface Source {

@@ -3,7 +3,7 @@
  * stored bytes and written into a shared buffer, which the write copies.
  */
 import { asciiBytes } from '@torc/base/bytes';
-import { NOT_AN_INTEGER } from '../args.ts';
+import { NOT_AN_INTEGER, NOT_A_FLOAT } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CONDITIONAL_WRITE_SKIP, requireStringType, updateKey, CONDITIONAL_WRITE_APPLY } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
@@ -33,8 +33,6 @@ function counterRow(name: string, sign: 1 | -1, amount?: string): CommandTableRo
     },
   };
 }
-
-const NOT_A_FLOAT = 'ERR value is not a valid float';
 
 const NOTHING = { mantissa: 0n, exponent: 0 };
 
