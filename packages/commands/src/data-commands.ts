@@ -29,7 +29,12 @@ import { torcRange } from './keys/range.ts';
 import { scan, torcScan } from './keys/scan.ts';
 import { swapdb } from './keys/swapdb.ts';
 import { TTL_COMMANDS } from './keys/ttl.ts';
-import { LIST_COMMANDS } from './lists/list-commands.ts';
+import { LIST_EDIT_COMMANDS } from './lists/edit.ts';
+import { LIST_MOVE_COMMANDS } from './lists/move.ts';
+import { POP_COMMANDS } from './lists/pop.ts';
+import { PUSH_COMMANDS } from './lists/push.ts';
+import { LIST_READ_COMMANDS } from './lists/read.ts';
+import { LIST_SEARCH_COMMANDS } from './lists/search.ts';
 import { PUBLISH_COMMANDS } from './pubsub/publish.ts';
 import { pubsub } from './pubsub/pubsub.ts';
 import { EVAL_COMMANDS } from './scripting/eval.ts';
@@ -38,9 +43,25 @@ import { script } from './scripting/script.ts';
 import { SET_ALGEBRA_COMMANDS } from './sets/algebra.ts';
 import { SADD_COMMANDS } from './sets/sadd.ts';
 import { SMEMBERS_COMMANDS } from './sets/smembers.ts';
-import { SORTED_SET_COMMANDS } from './sorted-sets/sorted-set-commands.ts';
 import { SORT_COMMANDS } from './sort/sort.ts';
-import { STREAM_COMMANDS } from './streams/stream-commands.ts';
+import { ZADD_COMMANDS } from './sorted-sets/zadd.ts';
+import { ZCOUNT_COMMANDS } from './sorted-sets/zcount.ts';
+import { ZPOP_COMMANDS } from './sorted-sets/zpop.ts';
+import { zrandmember } from './sorted-sets/zrandmember.ts';
+import { ZRANGE_COMMANDS } from './sorted-sets/zrange.ts';
+import { zscan } from './sorted-sets/zscan.ts';
+import { ZSCORE_COMMANDS } from './sorted-sets/zscore.ts';
+import { ZUNION_COMMANDS } from './sorted-sets/zunion.ts';
+import { torcSetPending } from './streams/torc-setpending.ts';
+import { XADD_COMMANDS } from './streams/xadd.ts';
+import { XCLAIM_COMMANDS } from './streams/xclaim.ts';
+import { XDELEX_COMMANDS } from './streams/xdelex.ts';
+import { xgroup } from './streams/xgroup.ts';
+import { xinfo } from './streams/xinfo.ts';
+import { xpending } from './streams/xpending.ts';
+import { XRANGE_COMMANDS } from './streams/xrange.ts';
+import { xread } from './streams/xread.ts';
+import { XREADGROUP_COMMANDS } from './streams/xreadgroup.ts';
 import { COUNTER_COMMANDS } from './strings/counter.ts';
 import { DELEX_COMMANDS } from './strings/delex.ts';
 import { GET_COMMANDS } from './strings/get.ts';
@@ -71,11 +92,14 @@ export const DATA_COMMANDS: readonly Command[] = [
   ...defineCommandGroup('generic', [...DEL_COMMANDS, ...EXPIRE_COMMANDS, ...RENAME_COMMANDS, ...TTL_COMMANDS, object]),
   ...defineCommandGroup('generic', [...FLUSH_COMMANDS, ...KEYS_COMMANDS, ...SORT_COMMANDS, scan, swapdb]),
   ...defineCommandGroup('generic', [...DUMP_COMMANDS, restore, torcFeed, torcRange, torcScan]),
-  ...defineCommandGroup('list', LIST_COMMANDS),
-  ...defineCommandGroup('sorted-set', SORTED_SET_COMMANDS),
+  ...defineCommandGroup('list', [...LIST_EDIT_COMMANDS, ...LIST_MOVE_COMMANDS, ...POP_COMMANDS, ...PUSH_COMMANDS]),
+  ...defineCommandGroup('list', [...LIST_READ_COMMANDS, ...LIST_SEARCH_COMMANDS]),
+  ...defineCommandGroup('sorted-set', [...ZADD_COMMANDS, ...ZCOUNT_COMMANDS, ...ZPOP_COMMANDS, ...ZRANGE_COMMANDS]),
+  ...defineCommandGroup('sorted-set', [...ZSCORE_COMMANDS, ...ZUNION_COMMANDS, zrandmember, zscan]),
   ...defineCommandGroup('geo', [...GEOADD_COMMANDS, ...GEOSEARCH_COMMANDS]),
   ...defineCommandGroup('hyperloglog', HYPERLOGLOG_COMMANDS),
-  ...defineCommandGroup('stream', STREAM_COMMANDS),
+  ...defineCommandGroup('stream', [...XADD_COMMANDS, ...XDELEX_COMMANDS, ...XRANGE_COMMANDS, ...XREADGROUP_COMMANDS]),
+  ...defineCommandGroup('stream', [...XCLAIM_COMMANDS, torcSetPending, xgroup, xinfo, xpending, xread]),
   ...defineCommandGroup('transactions', [...EXEC_COMMANDS, ...WATCH_COMMANDS]),
   ...defineCommandGroup('pubsub', [...PUBLISH_COMMANDS, pubsub]),
   ...defineCommandGroup('scripting', [...EVAL_COMMANDS, functionCommand, script]),

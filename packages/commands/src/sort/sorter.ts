@@ -1,10 +1,10 @@
 /** Computes the result of one SORT in memory, within limits. Elements and values have one character per byte. */
 import type { Call } from '../call.ts';
+import { mergeSortInSteps } from '../collection-reads/sorting.ts';
 import { CommandAborted, TorcLimitError } from '../errors.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
 import { KeyPattern, bytesAsText } from './key-pattern.ts';
-import { mergeSort } from './merge-sort.ts';
 import type { SortOptions } from './sort-options.ts';
 import type { SortSource } from './sort-source.ts';
 import { parseSortWeight } from './sort-weight.ts';
@@ -58,7 +58,7 @@ export class Sorter {
     const count = Math.min(limit < 0 ? Infinity : limit, source.count - first);
     if (sorts || (!source.isOrdered && this.#mustBeDeterministic)) {
       const items = yield* this.#weigh(yield* this.#load(source, 0, source.count), isAlphabetic || !sorts);
-      const sorted = yield* mergeSort(items, isDescending ? (a, b) => compareItems(b, a) : compareItems);
+      const sorted = yield* mergeSortInSteps(items, isDescending ? (a, b) => compareItems(b, a) : compareItems);
       return sorted.slice(first, first + count).map(({ element }) => element);
     }
     if (!isDescending || !source.isOrdered) return yield* this.#load(source, first, count);

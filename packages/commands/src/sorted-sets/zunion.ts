@@ -7,6 +7,7 @@ import type { NodeLimits } from '@torc/node/limits';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { openCollectionOfAnyType, openCollectionsOfInputKeys } from '../collection-access.ts';
+import { mergeSortInSteps, requireResultWithinMemoryLimit } from '../collection-reads/sorting.ts';
 import { CommandAborted, WRONG_TYPE } from '../errors.ts';
 import { countHitOrMiss } from '../key-access.ts';
 import { type TimeSlicedSteps, timeSlicedCommandHandler } from '../slicing/sliced.ts';
@@ -25,7 +26,6 @@ import {
 } from './combine.ts';
 import { memberScoreLayoutOf, writeMemberArrayHeader } from './member-replies.ts';
 import { replyScore, parseNumberArg } from './scores.ts';
-import { requireResultWithinMemoryLimit, mergeSortInSteps } from './sorting.ts';
 
 const AGGREGATES = ['sum', 'min', 'max'] as const;
 const WEIGHING = ' [WEIGHTS weight:double ...] [AGGREGATE <SUM | MIN | MAX>]';

@@ -1,4 +1,4 @@
-/** Sorts the results that ZUNION, GEOSEARCH and similar commands hold in memory, and limits their size. */
+/** Sorts the results that SORT, ZUNION and similar commands hold in memory, and limits their size. */
 import type { NodeLimits } from '@torc/node/limits';
 import { TorcLimitError } from '../errors.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
