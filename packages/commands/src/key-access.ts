@@ -5,18 +5,13 @@
 import { PAGED_STRING, STRING } from '@torc/base/record/value-type';
 import { isFlushCutoffKey } from '@torc/node/store/flush-cutoffs';
 import { type ConditionalWrite, CONDITIONAL_WRITE_SKIP, CONDITIONAL_WRITE_APPLY } from '@torc/node/store/keyspace';
-import type { ValueVersionToWrite, KeyReadResultView } from '@torc/node/store/views';
+import type { KeyReadResultView } from '@torc/node/store/views';
 import type { Call } from './call.ts';
 import { CommandAborted, WRONG_TYPE } from './errors.ts';
 import { notifyKeyspaceEvent, notifyIfNewKey, isNewKeyEventEnabled } from './pubsub/notify.ts';
 import { loadWholeString } from './values/paged-string-reads.ts';
 
 export { CONDITIONAL_WRITE_SKIP, CONDITIONAL_WRITE_APPLY };
-
-export type ReadModifyWriteCallback = (
-  current: KeyReadResultView,
-  next: ValueVersionToWrite,
-) => typeof CONDITIONAL_WRITE_SKIP | typeof CONDITIONAL_WRITE_APPLY;
 
 /**
  * Holds the reply until the last write is committed. Inside `atomically`, writes are only buffered, so this does
@@ -207,26 +202,15 @@ export function removeKey(call: Call, arg: number, db: number = call.db): boolea
  * Adapts the callback of `updateKey` to the `ConditionalWrite` interface. One instance is shared by all calls, which is
  * safe because updates are synchronous.
  */
-class Decision implements ConditionalWrite {
-  by: ReadModifyWriteCallback = () => CONDITIONAL_WRITE_SKIP;
-
-  decide(
-    current: KeyReadResultView,
-    next: ValueVersionToWrite,
-  ): typeof CONDITIONAL_WRITE_SKIP | typeof CONDITIONAL_WRITE_APPLY {
-    return this.by(current, next);
-  }
-}
-
-const decision = new Decision();
+const decision: ConditionalWrite = { decide: () => CONDITIONAL_WRITE_SKIP };
 
 /**
  * Reads the key in argument `arg`, and calls `decide` to determine whether and what to write. Returns whether it wrote.
  * `decide` may be called more than once, and must not write a reply.
  */
-export function updateKey(call: Call, arg: number, decide: ReadModifyWriteCallback): boolean {
+export function updateKey(call: Call, arg: number, decide: ConditionalWrite['decide']): boolean {
   const { args, view } = call;
-  decision.by = decide;
+  decision.decide = decide;
   const start = args.starts[arg] as number;
   const wrote = call.keyspace.update(call.db, args.bytes, start, args.ends[arg] as number, decision, view);
   countWrite(call, arg, call.db);

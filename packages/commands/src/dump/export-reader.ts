@@ -135,7 +135,7 @@ export class ExportReader {
   /** Returns a copy of the value that GET would return, if there is one. */
   #valueAt(walk: RecordWalk, key: EngineKey): StoredValue | undefined {
     const { recordBytes: bytes, recordStart: start } = walk;
-    if (siblingCount(bytes, start) > 1 && this.#keepsSiblings(key.bucket)) {
+    if (siblingCount(bytes, start) > 1 && this.#node.keepsSiblings(key.bucket)) {
       const siblings = liveSiblings(walk.record(), 'siblings', this.#wallMs);
       if (siblings[0] === undefined) return undefined;
       const { value, expiresAtMs = 0 } = siblings[0];
@@ -144,10 +144,6 @@ export class ExportReader {
     if (!winningSiblingIsLive(bytes, start, this.#wallMs)) return undefined;
     const [type, expiresAtMs] = [winningSiblingType(bytes, start), winningSiblingExpiresAtMs(bytes, start)];
     return { key, type, value: copyOfValue(walk.cursor), expiresAtMs, siblingCount: 1 };
-  }
-
-  #keepsSiblings(db: number): boolean {
-    return this.#node.buckets.some((bucket) => bucket.db === db && bucket.conflict === 'siblings');
   }
 
   async *#addValue(stored: StoredValue, entriesPerNode: number): Batches {

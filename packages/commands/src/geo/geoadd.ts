@@ -1,5 +1,6 @@
 /** GEOADD, GEOPOS, GEOHASH and GEODIST. A geospatial index is a sorted set whose scores encode positions. */
 import type { SortedSet } from '@torc/collections/types/sorted-set';
+import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { argLength, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argBytes } from '../collection-access.ts';
@@ -47,43 +48,37 @@ const geoadd: CommandTableRow = {
   },
 };
 
-const geopos: CommandTableRow = {
-  ...READS_MEMBERS,
-  name: 'geopos',
-  summary: 'Returns the longitudes and latitudes of members.',
-  syntax: 'key [member ...]',
-  ...timeSlicedCommandHandler(function* (call) {
-    const { args, reply } = call;
-    const set = lookUpSortedSet(call, 1);
-    reply.array(args.count - 2);
-    const pace = new YieldPacer();
-    for (let arg = 2; arg < args.count; arg += 1) {
-      const position = memberPosition(call, set, arg);
-      if (position === undefined) reply.nullArray();
-      else replyPosition(reply, position);
-      if (pace.shouldYield(argLength(args, arg))) yield;
-    }
-  }),
-};
+/** `write` replies for one member, whose position is `undefined` if it is absent. */
+function positionsRow(
+  name: string,
+  summary: string,
+  write: (reply: ReplyBuffer, position: Position | undefined) => void,
+): CommandTableRow {
+  return {
+    ...READS_MEMBERS,
+    name,
+    summary,
+    syntax: 'key [member ...]',
+    ...timeSlicedCommandHandler(function* (call) {
+      const { args, reply } = call;
+      const set = lookUpSortedSet(call, 1);
+      reply.array(args.count - 2);
+      const pace = new YieldPacer();
+      for (let arg = 2; arg < args.count; arg += 1) {
+        write(reply, memberPosition(call, set, arg));
+        if (pace.shouldYield(argLength(args, arg))) yield;
+      }
+    }),
+  };
+}
 
-const geohash: CommandTableRow = {
-  ...READS_MEMBERS,
-  name: 'geohash',
-  summary: 'Returns the positions of members as geohash strings.',
-  syntax: 'key [member ...]',
-  ...timeSlicedCommandHandler(function* (call) {
-    const { args, reply } = call;
-    const set = lookUpSortedSet(call, 1);
-    reply.array(args.count - 2);
-    const pace = new YieldPacer();
-    for (let arg = 2; arg < args.count; arg += 1) {
-      const position = memberPosition(call, set, arg);
-      if (position === undefined) reply.null();
-      else reply.byteString(geohashText(position));
-      if (pace.shouldYield(argLength(args, arg))) yield;
-    }
-  }),
-};
+const geopos = positionsRow('geopos', 'Returns the longitudes and latitudes of members.', (reply, position) =>
+  position === undefined ? reply.nullArray() : replyPosition(reply, position),
+);
+
+const geohash = positionsRow('geohash', 'Returns the positions of members as geohash strings.', (reply, position) =>
+  position === undefined ? reply.null() : reply.byteString(geohashText(position)),
+);
 
 const geodist: CommandTableRow = {
   ...READS_MEMBERS,

@@ -2,7 +2,14 @@
 import { NOT_AN_INTEGER } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted, wrongArity, abortCommand } from '../errors.ts';
-import { invalidExpiryError, expiryOption, type ExpiryOption, expiryTimeMsOf } from '../values/expiry.ts';
+import {
+  invalidExpiryError,
+  expiryOption,
+  type ExpiryOption,
+  expiryTimeMsOf,
+  EXPIRY_CONDITIONS,
+  type ExpiryCondition,
+} from '../values/expiry.ts';
 import { parseCountArg } from '../values/number-args.ts';
 
 export const FIELDS_SYNTAX = 'FIELDS {numfields:integer field ...}';
@@ -10,9 +17,6 @@ export const FIELDS_SYNTAX = 'FIELDS {numfields:integer field ...}';
 /** The latest expiry of a field, as in Redis. It lies in the year 4199. */
 export const MAX_EXPIRY_MS: number = 2 ** 46 - 1;
 const MAX_FIELDS = 2 ** 31 - 1;
-
-const CONDITIONS = ['nx', 'xx', 'gt', 'lt'] as const;
-export type ExpiryCondition = (typeof CONDITIONS)[number];
 
 /** The arguments from `first` up to, but not including, `end`. */
 export interface FieldArgIndexRange {
@@ -48,7 +52,7 @@ export function parseExpireOptions(call: Call): { fields: FieldArgIndexRange; co
       if (at + 2 >= count) abort('FIELDS requires at least numfields and one field argument');
       fields = fieldsAt(call, at, 1, 'Parameter `numFields` should be greater than 0');
       at = fields.end - 1;
-    } else conditions.add(CONDITIONS.find((word) => call.isWord(at, word)) ?? unknown(call, at));
+    } else conditions.add(EXPIRY_CONDITIONS.find((word) => call.isWord(at, word)) ?? unknown(call, at));
   }
   if (fields === undefined) abort(MISSING_FIELDS);
   if (conditions.size > 1) abort('Multiple condition flags specified');

@@ -4,14 +4,8 @@ import { argBytes } from '../collection-access.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
-import type { ExpiryOption } from '../values/expiry.ts';
-import {
-  type ExpiryCondition,
-  parseFieldExpiryArg,
-  FIELDS_SYNTAX,
-  parseFieldsClause,
-  parseExpireOptions,
-} from './field-options.ts';
+import { type ExpiryOption, meetsExpiryCondition } from '../values/expiry.ts';
+import { parseFieldExpiryArg, FIELDS_SYNTAX, parseFieldsClause, parseExpireOptions } from './field-options.ts';
 import { notifyHashEditAndDeleteIfEmpty, lookUpHash, openHash, openHashToSetExpiries } from './hash-access.ts';
 
 const NO_FIELD = -2;
@@ -76,7 +70,7 @@ function* expireFields(call: Call, option: ExpiryOption, command: string): TimeS
   for (let arg = fields.first; arg < fields.end; arg += 1) {
     const field = argBytes(call, arg);
     if (hash?.has(field) !== true) reply.integer(NO_FIELD);
-    else if (!holds(condition, hash.expiryOf(field), expiresAtMs)) reply.integer(CONDITION_FAILED);
+    else if (!meetsExpiryCondition(condition, hash.expiryOf(field), expiresAtMs)) reply.integer(CONDITION_FAILED);
     else {
       if (isPast) hash.delete(field);
       else hash.setExpiry(field, expiresAtMs);
@@ -86,14 +80,6 @@ function* expireFields(call: Call, option: ExpiryOption, command: string): TimeS
     if (pace.shouldYield(field.length)) yield;
   }
   if (hash !== undefined && isChanged) notifyHashEditAndDeleteIfEmpty(call, hash, isPast ? 'hdel' : 'hexpire');
-}
-
-/** A field without an expiry counts as expiring later than any time. */
-function holds(condition: ExpiryCondition | undefined, oldMs: number, newMs: number): boolean {
-  if (condition === 'nx') return oldMs === 0;
-  if (condition === 'xx') return oldMs !== 0;
-  if (condition === 'gt') return oldMs !== 0 && newMs > oldMs;
-  return condition === undefined || oldMs === 0 || newMs < oldMs;
 }
 
 function ttlRow(name: string, unit: 'seconds' | 'milliseconds', origin: 'now' | 'epoch'): CommandTableRow {

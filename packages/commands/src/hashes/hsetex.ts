@@ -5,6 +5,7 @@ import { argBytes, argBytesWithinValueSizeLimit } from '../collection-access.ts'
 import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
+import { EXPIRY_SYNTAX } from '../values/expiry.ts';
 import { type GetSetExOptions, FIELDS_SYNTAX, parseFieldsClause, parseGetSetExOptions } from './field-options.ts';
 import {
   notifyHashEditAndDeleteIfEmpty,
@@ -14,9 +15,6 @@ import {
   scheduleFieldExpiryInvalidation,
 } from './hash-access.ts';
 import { replyWithValueOrNull } from './hget.ts';
-
-const EXPIRY_SYNTAX =
-  'EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time';
 
 const hsetex: CommandTableRow = {
   name: 'hsetex',

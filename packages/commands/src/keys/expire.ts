@@ -4,7 +4,13 @@ import type { Call } from '../call.ts';
 import { deleteMissingKey, readKey, removeKey } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
-import { type ExpiryOption, keyExpiryTimeMsOf } from '../values/expiry.ts';
+import {
+  type ExpiryOption,
+  keyExpiryTimeMsOf,
+  EXPIRY_CONDITIONS,
+  type ExpiryCondition,
+  meetsExpiryCondition,
+} from '../values/expiry.ts';
 import { keyExpiryOf, setKeyExpiry } from '../values/key-expiry.ts';
 
 function expireRow(name: string, since: string, option: ExpiryOption): CommandTableRow {
@@ -43,14 +49,6 @@ const persist: CommandTableRow = {
   },
 };
 
-interface Conditions {
-  /** NX: the key has no expiry. XX: it has one. GT: the new expiry is later. LT: the new expiry is earlier. */
-  nx: boolean;
-  xx: boolean;
-  gt: boolean;
-  lt: boolean;
-}
-
 /** Replies 1 if the expiry was set, otherwise 0. A time in the past deletes the key. */
 function expireKey(call: Call, option: ExpiryOption, command: string): void {
   const { reply, view } = call;
@@ -62,34 +60,26 @@ function expireKey(call: Call, option: ExpiryOption, command: string): void {
   const moment = keyExpiryTimeMsOf(option, amount, wallMs, command);
   const isFound = readKey(call, 1);
   if (!isFound && moment <= wallMs && call.args.count === 3) deleteMissingKey(call, 1);
-  if (!isFound || !holds(conditions, keyExpiryOf(view), moment)) return reply.integer(0);
+  if (!isFound) return reply.integer(0);
+  for (const one of conditions) if (!meetsExpiryCondition(one, keyExpiryOf(view), moment)) return reply.integer(0);
   if (moment <= wallMs) removeKey(call, 1);
   else setKeyExpiry(call, moment);
   notifyKeyspaceEvent(call, moment <= wallMs ? 'del' : 'expire', 1);
   reply.integer(1);
 }
 
-/** A key without an expiry counts as expiring later than any time. */
-function holds({ nx, xx, gt, lt }: Conditions, expiresAtMs: number, moment: number): boolean {
-  const forEver = expiresAtMs === 0;
-  if (nx && !forEver) return false;
-  if (xx && forEver) return false;
-  if (gt && (forEver || moment <= expiresAtMs)) return false;
-  return !(lt && !forEver && moment >= expiresAtMs);
-}
-
-/** Parses the conditions. A string result is an error reply. */
-function parse(call: Call): Conditions | string {
-  const found: Conditions = { nx: false, xx: false, gt: false, lt: false };
+/** Parses the conditions, and returns each of them once. A string result is an error reply. */
+function parse(call: Call): ExpiryCondition[] | string {
+  const found: ExpiryCondition[] = [];
   for (let at = 3; at < call.args.count; at += 1) {
-    const word = (['nx', 'xx', 'gt', 'lt'] as const).find((name) => call.isWord(at, name));
+    const word = EXPIRY_CONDITIONS.find((name) => call.isWord(at, name));
     if (word === undefined) return `ERR Unsupported option ${call.text(at)}`;
-    found[word] = true;
+    if (!found.includes(word)) found.push(word);
   }
-  if (found.nx && (found.xx || found.gt || found.lt)) {
-    return 'ERR NX and XX, GT or LT options at the same time are not compatible';
-  }
-  return found.gt && found.lt ? 'ERR GT and LT options at the same time are not compatible' : found;
+  if (found.length < 2) return found;
+  if (found.includes('nx')) return 'ERR NX and XX, GT or LT options at the same time are not compatible';
+  const isContradictory = found.includes('gt') && found.includes('lt');
+  return isContradictory ? 'ERR GT and LT options at the same time are not compatible' : found;
 }
 
 export const EXPIRE_COMMANDS: readonly CommandTableRow[] = [

@@ -1,6 +1,5 @@
 /** RENAME, RENAMENX, COPY and MOVE: atomically copy or move a value with its expiry. */
 import { ByteRange } from '@torc/base/byte-range';
-import { equalBytes } from '@torc/base/bytes';
 import { ringPositionOf, slotOf } from '@torc/base/position';
 import { type HeadType, PAGED_STRING } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
@@ -28,7 +27,7 @@ const rename: CommandTableRow = {
   ...timeSlicedCommandHandler(function* (call) {
     const { db, reply } = call;
     if (!readKey(call, 1)) return reply.error('ERR no such key');
-    if (!isSameKey(call, 1, 2)) yield* copyKey(call, { arg: 1, db }, { arg: 2, db }, true);
+    if (!isSameKey(call)) yield* copyKey(call, { arg: 1, db }, { arg: 2, db }, true);
     reply.ok();
   }),
 };
@@ -71,7 +70,7 @@ const copy: CommandTableRow = {
     const asked = parse(call);
     if (typeof asked === 'string') return reply.error(asked);
     const { db, replaces } = asked;
-    if (db === call.db && isSameKey(call, 1, 2)) {
+    if (db === call.db && isSameKey(call)) {
       return reply.error('ERR source and destination objects are the same');
     }
     if (!lookUpKey(call, 1) || (!replaces && readKey(call, 2, db))) return reply.integer(0);
@@ -138,10 +137,8 @@ interface Place {
   readonly db: number;
 }
 
-function isSameKey({ args }: Call, a: number, b: number): boolean {
-  const { bytes, starts, ends } = args;
-  const [aStart, aEnd, bStart, bEnd] = [starts[a], ends[a], starts[b], ends[b]] as [number, number, number, number];
-  return equalBytes(bytes, aStart, aEnd, bytes, bStart, bEnd);
+function isSameKey(call: Call): boolean {
+  return argBytes(call, 1).equals(argBytes(call, 2));
 }
 
 /** Copies a key that exists, and deletes it if `removes`. */

@@ -1,5 +1,4 @@
 /** SWAPDB: exchanges the keys of two databases of a standalone node. */
-import type { Bucket } from '@torc/node/bucket';
 import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION } from '../acl/user.ts';
 import { parseNumberArgs } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -33,7 +32,7 @@ async function swap(call: Call): Promise<string | undefined> {
   const [left, right] = indexes.map((index) => call.node.buckets.find(({ db }) => db === index));
   if (left === undefined || right === undefined) return 'ERR DB index is out of range';
   if (left === right) return undefined;
-  if ([left, right].some(keepsSiblings))
+  if (call.node.keepsSiblings(left.db) || call.node.keepsSiblings(right.db))
     return 'ERR a database that keeps siblings (concurrent values) cannot be swapped';
   call.node.uses.noteTransfer({ from: left.db, to: right.db });
   call.node.uses.noteTransfer({ from: right.db, to: left.db });
@@ -44,8 +43,4 @@ async function swap(call: Call): Promise<string | undefined> {
 /** Redis parses a database index as a 32-bit integer. */
 function isIndex(value: number | undefined): boolean {
   return value !== undefined && value === (value | 0);
-}
-
-function keepsSiblings({ conflict }: Bucket): boolean {
-  return conflict === 'siblings';
 }

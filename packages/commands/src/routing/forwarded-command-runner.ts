@@ -64,7 +64,8 @@ export class ForwardedCommandRunner implements CommandRunner {
     this.#table = table;
     this.#skipsLayoutCheck = server.node.probe.planted('leader-ignores-database-layout');
     this.#dropsLongReplies = server.node.probe.planted('long-reply-not-kept');
-    this.#call = this.#newCall();
+    this.#call = new Call(server, new Session(new ReplyBuffer()), this.#args);
+    this.#call.origin.isForwarded = true;
     server.node.evictor.reportRead = new ReplicaReads(server).add;
   }
 
@@ -239,12 +240,6 @@ export class ForwardedCommandRunner implements CommandRunner {
     }
     this.#call.session.transaction = transaction;
     return this.#table.findByName('exec');
-  }
-
-  #newCall(): Call {
-    const call = new Call(this.#server, new Session(new ReplyBuffer()), this.#args);
-    call.origin.isForwarded = true;
-    return call;
   }
 }
 

@@ -31,7 +31,7 @@ import {
   routeWithAllKeys,
   runsInSplitTransaction,
 } from './multi-slot-route.ts';
-import { haveOneTagPrefix, keyAt, slotAt, SlotComparison } from './slot-comparison.ts';
+import { haveOneTagPrefix, keyAt, SlotComparison, positionAt } from './slot-comparison.ts';
 import { UseDescription } from './use-description.ts';
 
 const EFFECTS: Readonly<Record<MultiSlotRoute, MultiSlotUsageKind>> = {
@@ -99,7 +99,7 @@ export function slotOfTransaction({ queue, watched }: Transaction<Command>): num
   if (watched[0] !== undefined) return slotOf(watched[0].key.position);
   for (const { args, command } of queue) {
     const [first] = isRoutedByKeys(command) ? keyArguments(command, args) : [];
-    if (first !== undefined) return slotAt(args, first);
+    if (first !== undefined) return slotOf(positionAt(args, first));
   }
   return 0;
 }
@@ -142,7 +142,7 @@ export class ScriptCrossSlotTracker {
 
   #addKey(call: Call, arg: number): void {
     if (this.#isNoted) return;
-    const slot = slotAt(call.args, arg);
+    const slot = slotOf(positionAt(call.args, arg));
     this.#slot ??= slot;
     if (slot === this.#slot) return;
     const kind = this.#outer.transaction?.canCrossSlots === false ? 'fails' : 'slower';

@@ -35,10 +35,8 @@ export class ReplicaReads {
     if ((leaders.leaderOf(partition) ?? ring.actor) === ring.actor) return;
     if (this.#batchBytes === 0) clock.setTimer(INTERVAL_MS, () => this.#send());
     this.#batchBytes += KEY_OVERHEAD_BYTES + end - start;
-    const ranges = this.#batch.get(db) ?? new Map<number, Uint8Array[]>();
-    const keys = ranges.get(rangeId) ?? [];
-    keys.push(new Uint8Array(bytes.subarray(start, end)));
-    this.#batch.set(db, ranges.set(rangeId, keys));
+    const ranges = this.#batch.getOrInsertComputed(db, () => new Map());
+    ranges.getOrInsert(rangeId, []).push(new Uint8Array(bytes.subarray(start, end)));
   };
 
   #send(): void {

@@ -2,12 +2,11 @@
  * The keys that a script may use on a ring: those of one slot, or of one database if it is unsharded. A script that
  * uses another key is run again as a command across slots.
  */
-import { ringPositionOf, slotOf } from '@torc/base/position';
+import { slotOf } from '@torc/base/position';
 import { isUnsharded, type RouterApi } from '@torc/ring/request';
 import type { LockedKeySet } from '@torc/node/store/key-lock';
 import type { AcquiredRecords } from '@torc/ring/transactions/acquired-records';
 import { Restart } from '@torc/node/scheduling/restart';
-import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CROSS_DATABASE_ERROR, TorcLimitError } from '../errors.ts';
@@ -15,6 +14,7 @@ import { supportsCrossSlotCommands } from '../cross-slot/support.ts';
 import { ScriptResendNeededError } from './script-context.ts';
 import { withCrossSlotAdvice, unroutableError } from './shared-hash-range.ts';
 import { keyArguments, singleKeyArgIndex, commandKeys } from '../table/keys.ts';
+import { positionAt } from './slot-comparison.ts';
 
 const OTHER_SLOT =
   'CROSSSLOT the script used a key of another slot, so nothing was written: give its keys the same hash tag';
@@ -93,8 +93,4 @@ function requestKeys(call: Call, command: Command, records: AcquiredRecords): vo
     if (!supportsCrossSlotCommands(call, key.bucket)) throw new TorcLimitError(CROSS_DATABASE_ERROR);
     if (command.coversDatabase !== true) records.request(key);
   }
-}
-
-function positionAt({ bytes, starts, ends }: CommandArgs, arg: number): number {
-  return ringPositionOf(bytes, starts[arg] as number, ends[arg] as number);
 }

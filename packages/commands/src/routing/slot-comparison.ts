@@ -41,8 +41,8 @@ export function keyAt({ bytes, starts, ends }: CommandArgs, arg: number): KeyByt
   return { bytes, start: starts[arg] as number, end: ends[arg] as number };
 }
 
-export function slotAt({ bytes, starts, ends }: CommandArgs, arg: number): number {
-  return slotOf(ringPositionOf(bytes, starts[arg] as number, ends[arg] as number));
+export function positionAt({ bytes, starts, ends }: CommandArgs, arg: number): number {
+  return ringPositionOf(bytes, starts[arg] as number, ends[arg] as number);
 }
 
 /**

@@ -7,14 +7,15 @@ import { ByteRange } from '@torc/base/byte-range';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { asciiBytes, printableText } from '@torc/base/bytes';
 import { stripNothingWasWrittenClause } from '@torc/base/errors';
-import { ringPositionOf } from '@torc/base/position';
 import type { CommandArgs } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { keyArguments } from '../table/keys.ts';
 import { isSplitByKeys } from './multi-slot-route.ts';
+import { encodeErrorReply } from './reply-from-leader-result.ts';
 import { CROSS_SLOT, type HashRangeOfKeysFinder } from './shared-hash-range.ts';
 import { elementByteRanges, isError, firstLineOf } from './reply-parsing.ts';
+import { positionAt } from './slot-comparison.ts';
 
 /** The portion of a multi-key command that is sent to one leader. */
 export interface PerLeaderCommandPart {
@@ -46,7 +47,7 @@ export function splitByPartition(
   command.checkLimits?.(call);
   const picks = new Map<number, number[]>();
   for (const arg of keyArguments(command, args)) {
-    const at = leaders.rangeIdAt(db, ringPositionOf(args.bytes, args.starts[arg] as number, args.ends[arg] as number));
+    const at = leaders.rangeIdAt(db, positionAt(args, arg));
     assert(at !== undefined, 'the bucket is there');
     let picked = picks.get(at);
     if (picked === undefined) picks.set(at, (picked = [0]));
@@ -111,7 +112,7 @@ function failure(
   const text = command.writes
     ? multiKeyPartialFailureError(keyArguments(command, args).length, failures)
     : `${first.code} ${first.text}`;
-  return asciiBytes(`-${text.replaceAll(/[\r\n]/g, ' ')}\r\n`);
+  return encodeErrorReply(text);
 }
 
 interface FailedKey {

@@ -8,6 +8,7 @@ import type {
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argBytes, replyWithBulkString } from '../collection-access.ts';
+import { prependReplyHeader } from '../collection-reads/prepend-reply-header.ts';
 import { abortCommand } from '../errors.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
@@ -69,7 +70,7 @@ function* summarize(call: Call): TimeSlicedSteps {
     }
     yield;
   }
-  insertArrayHeader(call, listAt, listed);
+  prependReplyHeader(call, () => reply.array(listed), listAt);
 }
 
 function* list(call: Call): TimeSlicedSteps {
@@ -99,13 +100,5 @@ function* list(call: Call): TimeSlicedSteps {
     listed += 1;
     return listed < limit;
   });
-  insertArrayHeader(call, listAt, listed);
-}
-
-/** Makes an array of the `count` values that have been written from offset `at` on. */
-function insertArrayHeader({ reply }: Call, at: number, count: number): void {
-  const values = reply.copyFrom(at);
-  reply.truncate(at);
-  reply.array(count);
-  reply.range(values);
+  prependReplyHeader(call, () => reply.array(listed), listAt);
 }

@@ -21,6 +21,7 @@ import {
 } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import type { CommandTableRow } from '../table/row.ts';
+import { EXPIRY_SYNTAX } from '../values/expiry.ts';
 import { setKeyExpiry } from '../values/key-expiry.ts';
 import { replyWithPagedRange, stringLengthOf } from '../values/paged-string-reads.ts';
 import { valueDigestOf } from './comparison.ts';
@@ -82,8 +83,7 @@ const getex: CommandTableRow = {
   keySpecs: [{ flags: ['RW', 'access', 'update'], notes: 'RW and UPDATE because it changes the TTL' }],
   since: '6.2.0',
   summary: 'Returns a value and sets or removes its expiry.',
-  syntax:
-    'key [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time | PERSIST]',
+  syntax: `key [${EXPIRY_SYNTAX} | PERSIST]`,
   run(call): void {
     const { reply } = call;
     if (!options.parse(call, 2, 'getex')) return reply.error(SYNTAX_ERROR);

@@ -24,35 +24,20 @@ export function commonSubsequence(a: Uint8Array, b: Uint8Array): CommonSubsequen
   const length = lengths[a.length * width + b.length] as number;
   const bytes = new Uint8Array(length);
   const ranges: SubsequenceMatchRange[] = [];
-  let open: SubsequenceMatchRange | undefined;
   let left = length;
   let i = a.length;
   let j = b.length;
   while (i > 0 && j > 0) {
-    let extended = false;
     if (a[i - 1] === b[j - 1]) {
-      left -= 1;
-      bytes[left] = a[i - 1] as number;
-      i -= 1;
-      j -= 1;
-      if (open !== undefined && open.aFrom === i + 1 && open.bFrom === j + 1) {
-        open = { ...open, aFrom: i, bFrom: j };
-      } else {
-        if (open !== undefined) ranges.push(open);
-        open = { aFrom: i, aTo: i, bFrom: j, bTo: j };
-      }
-      extended = true;
+      const [aTo, bTo] = [i - 1, j - 1];
+      for (; i > 0 && j > 0 && a[i - 1] === b[j - 1]; i -= 1, j -= 1) bytes[--left] = a[i - 1] as number;
+      ranges.push({ aFrom: i, aTo, bFrom: j, bTo });
     } else if ((lengths[(i - 1) * width + j] as number) > (lengths[i * width + j - 1] as number)) {
       i -= 1;
     } else {
       j -= 1;
     }
-    if (!extended && open !== undefined) {
-      ranges.push(open);
-      open = undefined;
-    }
   }
-  if (open !== undefined) ranges.push(open);
   return { length, bytes, ranges };
 }
 

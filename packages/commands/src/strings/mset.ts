@@ -8,6 +8,7 @@ import { notifyKeyspaceEvent, notifySetAndExpireEvents } from '../pubsub/notify.
 import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import { INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
+import { EXPIRY_SYNTAX } from '../values/expiry.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
 import { StringCommandOptions } from './string-command-options.ts';
 
@@ -93,8 +94,7 @@ const msetex: CommandTableRow = {
   since: '8.4.0',
   summary: 'Sets several keys atomically with one expiry, optionally only if none (NX) or all (XX) of them exist.',
   complexity: 'O(N)',
-  syntax:
-    'numkeys:integer {key value} ... [NX | XX] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time | KEEPTTL]',
+  syntax: `numkeys:integer {key value} ... [NX | XX] [${EXPIRY_SYNTAX} | KEEPTTL]`,
   // `isBlind` would imply these two traits, but also the reply OK.
   isHintable: ignoresStoredValues,
   isSeparable: ignoresStoredValues,

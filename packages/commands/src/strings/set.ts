@@ -13,7 +13,7 @@ import {
 } from '../key-access.ts';
 import { notifyKeyspaceEvent, notifySetAndExpireEvents } from '../pubsub/notify.ts';
 import { OK_REPLY, INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
-import { type ExpiryOption, positiveExpiryTimeMsOf } from '../values/expiry.ts';
+import { type ExpiryOption, positiveExpiryTimeMsOf, EXPIRY_SYNTAX } from '../values/expiry.ts';
 import { keyExpiryOf } from '../values/key-expiry.ts';
 import { BAD_DIGEST, hasWrongDigestLength, hasValueComparisonOption, passesValueComparison } from './comparison.ts';
 import { StringCommandOptions } from './string-command-options.ts';
@@ -31,8 +31,7 @@ const set: CommandTableRow = {
   since: '1.0.0',
   summary:
     'Sets a key, optionally with an expiry, or a condition on its existence, value or digest; GET returns the old value.',
-  syntax:
-    'key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ digest | IFDNE digest] [GET] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time | KEEPTTL]',
+  syntax: `key value [NX | XX | IFEQ ifeq-value | IFNE ifne-value | IFDEQ digest | IFDNE digest] [GET] [${EXPIRY_SYNTAX} | KEEPTTL]`,
   isQuick: true,
   checkLimits: (call) => requireKeyAndValueSizeLimits(call, 1, argLength(call.args, 2)),
   isBlind: (args) =>

@@ -5,6 +5,21 @@ import { type Int64, INT64_MIN, INT64_MAX } from './int64.ts';
 
 export type ExpiryOption = 'ex' | 'px' | 'exat' | 'pxat';
 
+export const EXPIRY_SYNTAX =
+  'EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time';
+
+/** NX: there is no expiry. XX: there is one. GT: the new expiry is later. LT: the new expiry is earlier. */
+export const EXPIRY_CONDITIONS = ['nx', 'xx', 'gt', 'lt'] as const;
+export type ExpiryCondition = (typeof EXPIRY_CONDITIONS)[number];
+
+/** A key or field without an expiry counts as expiring later than any time. */
+export function meetsExpiryCondition(condition: ExpiryCondition | undefined, oldMs: number, newMs: number): boolean {
+  if (condition === 'nx') return oldMs === 0;
+  if (condition === 'xx') return oldMs !== 0;
+  if (condition === 'gt') return oldMs !== 0 && newMs > oldMs;
+  return condition === undefined || oldMs === 0 || newMs < oldMs;
+}
+
 export function expiryOption(call: Call, arg: number): ExpiryOption | undefined {
   if (call.isWord(arg, 'ex')) return 'ex';
   if (call.isWord(arg, 'px')) return 'px';

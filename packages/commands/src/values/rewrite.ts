@@ -29,10 +29,6 @@ export function zeroPaddedValue(call: Call, length: number): Uint8Array {
 export function replaceValueKeepingType(call: Call, value: Uint8Array, expiresAtMs?: number): void {
   const { next, view } = call;
   next.value(value, 0, value.length, expiresAtMs ?? (view.live ? view.expiresAtMs : 0));
-  next.fromStored(storedLength(call)).typed(view.live ? view.type : STRING);
+  next.fromStored(view.live ? view.valueEnd - view.valueStart : 0).typed(view.live ? view.type : STRING);
   writeKey(call, 1);
-}
-
-function storedLength({ view }: Call): number {
-  return view.live ? view.valueEnd - view.valueStart : 0;
 }

@@ -36,11 +36,8 @@ const torcGet: CommandTableRow = {
 };
 
 const torcSiblings: CommandTableRow = {
+  ...torcGet,
   name: 'torc.siblings',
-  flags: ['readonly'],
-  keySpecs: [{ flags: ['RO', 'access'] }],
-  group: 'string',
-  since: '0.1.0',
   summary:
     'Returns all versions of a key, newest first. Each has its dot (node and timestamp), value (nil for a tombstone or a collection), expiry in ms and write ID.',
   syntax: 'key [LEVEL level]',
@@ -65,11 +62,8 @@ const torcSiblings: CommandTableRow = {
 const HEX = /^0x([\da-f]+)$/i;
 
 const torcResolve: CommandTableRow = {
+  ...torcGet,
   name: 'torc.resolve',
-  flags: ['readonly'],
-  keySpecs: [{ flags: ['RO', 'access'] }],
-  group: 'string',
-  since: '0.1.0',
   summary:
     'Looks up a write by its ID. Returns `applied` with its dot (node and timestamp) and replicas, or `not-seen`, which does not prove that the write failed.',
   syntax: 'key id [LEVEL level]',

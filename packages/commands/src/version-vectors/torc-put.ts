@@ -15,7 +15,7 @@ import { countWrite, readKey, holdReplyUntilWriteCommits } from '../key-access.t
 import { notifyIfNewKey, notifySetAndExpireEvents, isNewKeyEventEnabled } from '../pubsub/notify.ts';
 import { achievedConsistency, parseAchievableConsistencyLevelArg } from '../routing/levels.ts';
 import type { CommandTableRow } from '../table/row.ts';
-import { expiryOption, positiveExpiryTimeMsOf } from '../values/expiry.ts';
+import { expiryOption, positiveExpiryTimeMsOf, EXPIRY_SYNTAX } from '../values/expiry.ts';
 import { versionDotText, nodeIdsToMemberNames, localVersionsOfKey } from './records.ts';
 
 const CONTEXT_AHEAD = `ERR the context is ahead of this node's clock by more than ${MAX_CLOCK_SKEW_MS / 1000} s: pass the context that TORC.GET returned, and check the clocks`;
@@ -29,8 +29,7 @@ export const torcPut: CommandTableRow = {
   since: '0.1.0',
   summary:
     'Writes a value that supersedes the versions in a context from TORC.GET. Returns the dot (node and timestamp) of the write and the replicas known to have it. With the MET option, the reply also states the consistency achieved: `linearizable` or `eventual`.',
-  syntax:
-    'key value [CONTEXT hex] [ID id] [LEVEL level] [EX seconds:integer | PX milliseconds:integer | EXAT unix-time-seconds:unix-time | PXAT unix-time-milliseconds:unix-time] [MET]',
+  syntax: `key value [CONTEXT hex] [ID id] [LEVEL level] [${EXPIRY_SYNTAX}] [MET]`,
   optionsAt: 3,
   isHintable: true,
   run(call): void {
