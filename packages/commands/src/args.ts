@@ -61,6 +61,13 @@ export function argText({ bytes, starts, ends }: CommandArgs, arg: number): stri
   return latin1Text(bytes, starts[arg], ends[arg]);
 }
 
+/** Like `argText`, for the arguments from `first` up to `end`. */
+export function argTexts(args: CommandArgs, first: number, end: number = args.count): string[] {
+  const texts = new Array<string>(end - first);
+  for (let arg = first; arg < end; arg += 1) texts[arg - first] = argText(args, arg);
+  return texts;
+}
+
 /** Formats an argument for display: non-ASCII bytes are escaped, and it is truncated to `maxBytes`. */
 export function printableArg(
   { bytes, starts, ends }: CommandArgs,

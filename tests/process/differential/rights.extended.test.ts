@@ -4,9 +4,9 @@
  * required access.
  */
 import assert from 'node:assert/strict';
+import { CATEGORIES } from '@torc/commands/table/description';
 import { readFileSync } from 'node:fs';
 import { after, before, describe, test } from 'node:test';
-import { CATEGORIES } from '@torc/commands/acl/command-catalog';
 import { COMMANDS } from '@torc/server/admin/server-commands';
 import { isTestingRedis } from '@torc/testkit/processes/launch';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';

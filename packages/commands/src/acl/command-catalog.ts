@@ -1,11 +1,5 @@
 /** The commands and categories that ACL rules can refer to. */
 
-/** Redis's ACL categories, in Redis's order. Some of them contain no Torc commands. */
-export const CATEGORIES: readonly string[] = [
-  'keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub',
-  'admin fast slow blocking dangerous connection transaction scripting',
-].flatMap((names) => names.split(' '));
-
 export interface CommandCatalogEntry {
   /** The command's name in lower case. A subcommand is prefixed with its parent command, as in `config|get`. */
   readonly name: string;

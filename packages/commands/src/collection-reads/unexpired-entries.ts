@@ -1,7 +1,7 @@
 /** Walks and samples the entries of a collection, without the expired fields that a hash may still store. */
 import type { FieldValueMap } from '@torc/collections/field-value-map';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
-import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
 
 export type RankIndexedEntries = Pick<FieldValueMap, 'cursor' | 'count'>;
 
@@ -9,7 +9,7 @@ export class UnexpiredEntries<Entries extends RankIndexedEntries = FieldValueMap
   readonly map: Entries;
   readonly count: number;
   readonly #isHidden: (() => boolean) | undefined;
-  #steps = 0;
+  readonly #pace = new YieldPacer();
 
   /** `isHidden` judges the entry at the map's cursor. It is false for exactly `count` entries. */
   constructor(map: Entries, count: number = map.count, isHidden?: () => boolean) {
@@ -28,7 +28,7 @@ export class UnexpiredEntries<Entries extends RankIndexedEntries = FieldValueMap
     const { cursor } = this.map;
     for (let isAtEntry = cursor.seekRank(0); isAtEntry; isAtEntry = cursor.next()) {
       if (this.isVisible()) visit();
-      if (this.#shouldYield()) yield;
+      if (this.#pace.shouldYield(0)) yield;
     }
   }
 
@@ -43,7 +43,7 @@ export class UnexpiredEntries<Entries extends RankIndexedEntries = FieldValueMap
     for (let left = count; left > 0; left -= 1) {
       cursor.seekRank(ranks[Math.floor(random() * ranks.length)] as number);
       visit();
-      if (this.#shouldYield()) yield;
+      if (this.#pace.shouldYield(0)) yield;
     }
   }
 
@@ -60,7 +60,7 @@ export class UnexpiredEntries<Entries extends RankIndexedEntries = FieldValueMap
     for (const rank of ranks) {
       cursor.seekRank(rank);
       visit();
-      if (this.#shouldYield()) yield;
+      if (this.#pace.shouldYield(0)) yield;
     }
   }
 
@@ -72,7 +72,7 @@ export class UnexpiredEntries<Entries extends RankIndexedEntries = FieldValueMap
         visit();
         left -= 1;
       }
-      if (this.#shouldYield()) yield;
+      if (this.#pace.shouldYield(0)) yield;
     }
   }
 
@@ -87,11 +87,6 @@ export class UnexpiredEntries<Entries extends RankIndexedEntries = FieldValueMap
       }
       unseen -= 1;
     });
-  }
-
-  #shouldYield(): boolean {
-    this.#steps += 1;
-    return this.#steps % ENTRIES_PER_YIELD === 0;
   }
 }
 

@@ -12,7 +12,7 @@ import { EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '@torc/collections/types/so
 import { Stream, EMPTY_STREAM_TEMPLATE } from '@torc/collections/types/stream';
 import { encodeEntry, encodedEntryBytes } from '@torc/collections/types/stream-entry';
 import { type Consumer, StreamGroup } from '@torc/collections/types/stream-group';
-import { narrowBigIntToNumberIfSafe, StreamId } from '@torc/collections/types/stream-id';
+import { narrowBigIntToNumberIfSafe, StreamId, type NumberOrBigInt64 } from '@torc/collections/types/stream-id';
 import type { CollectionType, CollectionItemsEvent, EntryId } from '@torc/rdb/events';
 import { argsFromValues } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -115,15 +115,14 @@ class StreamBuilder implements CollectionBuilder {
         stream.append(idOf(id), encodeEntry(joined, 0, encodedEntryBytes(joined, 0)));
       });
     } else if (event.kind === 'stream-state') {
-      stream.setLast(idOf(event.lastId), narrowBigIntToNumberIfSafe(BigInt.asUintN(63, event.entriesAdded)));
+      stream.setLast(idOf(event.lastId), counterOf(event.entriesAdded));
       stream.setMaxDeleted(idOf(event.maxDeletedId));
     } else if (event.kind === 'group') {
       const name = checked(call, event.name);
       requireValid(StreamGroup.find(stream, name) === undefined);
       this.#group = StreamGroup.create(stream, name);
       this.#group.lastDeliveredId = idOf(event.lastDeliveredId);
-      if (event.entriesRead !== undefined)
-        this.#group.entriesRead = narrowBigIntToNumberIfSafe(BigInt.asUintN(63, event.entriesRead));
+      if (event.entriesRead !== undefined) this.#group.entriesRead = counterOf(event.entriesRead);
       this.#group.save();
     } else if (event.kind === 'consumer') {
       const name = checked(call, event.name);
@@ -131,12 +130,7 @@ class StreamBuilder implements CollectionBuilder {
     } else if (event.kind === 'pending') {
       const owner = (this.#consumer as Consumer).number;
       yield* each(event.entries, ({ id, deliveredAtMs, deliveries }) => {
-        group.setPending({
-          id: idOf(id),
-          owner,
-          deliveredAtMs,
-          deliveries: narrowBigIntToNumberIfSafe(BigInt.asUintN(63, deliveries)),
-        });
+        group.setPending({ id: idOf(id), owner, deliveredAtMs, deliveries: counterOf(deliveries) });
       });
     }
     yield;
@@ -167,4 +161,8 @@ function requireValid(condition: boolean): true {
 
 function idOf({ ms, sequence }: EntryId): StreamId {
   return new StreamId(narrowBigIntToNumberIfSafe(ms), narrowBigIntToNumberIfSafe(sequence));
+}
+
+function counterOf(value: bigint): NumberOrBigInt64 {
+  return narrowBigIntToNumberIfSafe(BigInt.asUintN(63, value));
 }

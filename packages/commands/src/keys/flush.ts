@@ -52,7 +52,7 @@ const flushdb: CommandTableRow = {
   },
   begin: (call) => (asksForMarks(call) ? Promise.resolve(FLUSH_MARKS) : flushLocally(call, [call.db])),
   comesAfterAll: true,
-  onRing: (call, _ring, ringHost) => (hasValidMode(call) ? flushOnRing(call, ringHost, [call.db]) : INVALID_MODE),
+  onRing: (call, _ring, host) => (hasValidFlushMode(call) ? flushOnRing(call, host, [call.db]) : INVALID_MODE),
 };
 
 const flushall: CommandTableRow = {
@@ -63,7 +63,7 @@ const flushall: CommandTableRow = {
   coversDatabase: false,
   places: (call) => allDatabases(call).map(routingKeyForWholeDatabase),
   begin: (call) => flushLocally(call, allDatabases(call)),
-  onRing: (call, ring, ringHost) => (hasValidMode(call) ? flushOnRing(call, ringHost, ring.buckets) : INVALID_MODE),
+  onRing: (call, ring, host) => (hasValidFlushMode(call) ? flushOnRing(call, host, ring.buckets) : INVALID_MODE),
 };
 
 /**
@@ -80,7 +80,7 @@ function allDatabases({ node }: Call): number[] {
 
 function* flushInTransaction(call: Call): TimeSlicedSteps {
   const { db, keyspace, next, reply } = call;
-  if (!hasValidMode(call)) return reply.error(SYNTAX_ERROR);
+  if (!hasValidFlushMode(call)) return reply.error(SYNTAX_ERROR);
   const { changeBytes } = call.node.limits;
   if (dropsHints(call)) for (const name of flushCutoffKeys()) keyspace.recordAbsence(db, name, 0, name.length);
   const earlierBytes = keyspace.pendingBytes;
@@ -97,7 +97,7 @@ function* flushInTransaction(call: Call): TimeSlicedSteps {
 
 async function flushLocally(call: Call, dbs: readonly number[]): Promise<ReplyRenderer> {
   const { server, node } = call;
-  if (!hasValidMode(call)) return renderError(SYNTAX_ERROR);
+  if (!hasValidFlushMode(call)) return renderError(SYNTAX_ERROR);
   requireUnshardedDatabase(call);
   const refusedBefore = server.refusedBatches;
   let isComplete: boolean;
@@ -116,9 +116,10 @@ async function flushLocally(call: Call, dbs: readonly number[]): Promise<ReplyRe
   return (reply) => reply.ok();
 }
 
-function hasValidMode(call: Call): boolean {
+/** Whether the arguments from index `first` on are none, ASYNC or SYNC. */
+export function hasValidFlushMode(call: Call, first = 1): boolean {
   const { count } = call.args;
-  return count === 1 || (count === 2 && (call.isWord(1, 'async') || call.isWord(1, 'sync')));
+  return count === first || (count === first + 1 && (call.isWord(first, 'async') || call.isWord(first, 'sync')));
 }
 
 export const FLUSH_COMMANDS: readonly CommandTableRow[] = [flushdb, flushall];

@@ -3,7 +3,7 @@ import { latin1Bytes } from '@torc/base/bytes';
 import type { SubscriberCount } from '@torc/node/pubsub/codec';
 import type { SubscribedTopicFilter } from '@torc/node/pubsub/subscriptions';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
-import { argText } from '../args.ts';
+import { argTexts } from '../args.ts';
 import type { Call } from '../call.ts';
 import { subcommandSyntaxError } from '../errors.ts';
 import { renderError, withReplyMemoryAccounting, type ReplyRenderer } from '../render.ts';
@@ -70,7 +70,7 @@ function maySeeChannel(session: Session, name: string): boolean {
 
 function counting(kind: SubscribedTopicFilter['kind']): Code {
   return reporting(
-    ({ args }) => ({ kind, names: Array.from({ length: args.count - 2 }, (_, at) => argText(args, at + 2)) }),
+    ({ args }) => ({ kind, names: argTexts(args, 2) }),
     (totals, { names = [] }) => names.flatMap((name) => [latin1Bytes(name), totals.get(name) ?? 0]),
   );
 }

@@ -7,6 +7,7 @@ import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { argText } from '../args.ts';
 import type { Call } from '../call.ts';
 import { subcommandSyntaxError, CommandAborted, TorcLimitError } from '../errors.ts';
+import { hasValidFlushMode } from '../keys/flush.ts';
 import type { ReplyRenderer } from '../render.ts';
 import { simpleStringSetReply } from '../table/description.ts';
 import type { ContainerCommandRow, Subcommand } from '../table/row.ts';
@@ -14,7 +15,7 @@ import { scriptSourceArg } from './invocation.ts';
 import type { Library, RestorePolicy } from './libraries.ts';
 import type { LibraryEntry } from './libraries-document.ts';
 import { decodeFunctionDumpPayload, encodeFunctionDumpPayload } from './libraries-payload.ts';
-import { hasValidFlushMode, kill } from './script.ts';
+import { kill } from './script.ts';
 import type { RunningFunction } from './scripts.ts';
 
 const ON_ALL_SHARDS = ['request_policy:all_shards', 'response_policy:all_succeeded'];
@@ -146,7 +147,7 @@ async function restore(call: Call): Promise<ReplyRenderer> {
 
 function checkFlush(call: Call): void {
   if (call.args.count > 3) throw new CommandAborted(subcommandSyntaxError(call.args, 'FUNCTION'));
-  if (!hasValidFlushMode(call)) throw new CommandAborted('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
+  if (!hasValidFlushMode(call, 2)) throw new CommandAborted('ERR FUNCTION FLUSH only supports SYNC|ASYNC option');
 }
 
 function list(call: Call): void {

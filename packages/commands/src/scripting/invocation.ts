@@ -1,5 +1,5 @@
 /** Finds the program that a call of EVAL, EVALSHA or FCALL names, and checks that the call may run it. */
-import { argText, type CommandArgs, NOT_AN_INTEGER } from '../args.ts';
+import { argText, NOT_AN_INTEGER, argTexts } from '../args.ts';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import { CommandAborted, TorcLimitError } from '../errors.ts';
@@ -57,17 +57,11 @@ export function scriptInvocationOf(call: Call, { program, functionName, keyCount
   return {
     program,
     functionName,
-    keys: textsOf(args, FIRST_SCRIPT_KEY_ARG_INDEX, firstArg),
-    args: textsOf(args, firstArg, args.count),
+    keys: argTexts(args, FIRST_SCRIPT_KEY_ARG_INDEX, firstArg),
+    args: argTexts(args, firstArg),
     protocol: reply.protocol,
     randomState: Math.floor(server.random() * 2 ** 48),
   };
-}
-
-function textsOf(args: CommandArgs, first: number, end: number): string[] {
-  const texts = new Array<string>(end - first);
-  for (let arg = first; arg < end; arg += 1) texts[arg - first] = argText(args, arg);
-  return texts;
 }
 
 /** Returns an argument that may be the source of a program. Throws a `TorcLimitError` if it is too long. */

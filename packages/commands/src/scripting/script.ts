@@ -3,6 +3,7 @@ import type { ScriptSubcommand } from '@torc/wire/peer/script-messages';
 import { argText } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
+import { hasValidFlushMode } from '../keys/flush.ts';
 import { renderError, type ReplyRenderer } from '../render.ts';
 import type { ContainerCommandRow, Subcommand } from '../table/row.ts';
 import { scriptSourceArg } from './invocation.ts';
@@ -60,7 +61,7 @@ export const script: ContainerCommandRow = {
       complexity: 'O(N)',
       syntax: '[ASYNC | SYNC]',
       ...onAllNodes('flush', (call) => {
-        if (!hasValidFlushMode(call)) throw new CommandAborted('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
+        if (!hasValidFlushMode(call, 2)) throw new CommandAborted('ERR SCRIPT FLUSH only support SYNC|ASYNC option');
         call.server.scripts.manage('flush', NO_SOURCE);
         return () => (reply) => reply.ok();
       }),
@@ -68,12 +69,6 @@ export const script: ContainerCommandRow = {
     kill,
   },
 };
-
-/** Whether the arguments after the subcommand are none, ASYNC or SYNC. */
-export function hasValidFlushMode(call: Call): boolean {
-  const { count } = call.args;
-  return count === 2 || (count === 3 && (call.isWord(2, 'async') || call.isWord(2, 'sync')));
-}
 
 /** Builds a subcommand from `runHere`, which does this node's part and returns a function that makes the reply. */
 function onAllNodes(

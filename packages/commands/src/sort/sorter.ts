@@ -3,7 +3,7 @@ import type { Call } from '../call.ts';
 import { mergeSortInSteps } from '../collection-reads/sorting.ts';
 import { CommandAborted, TorcLimitError } from '../errors.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
-import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
+import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { KeyPattern, bytesAsText } from './key-pattern.ts';
 import type { SortOptions } from './sort-options.ts';
 import type { SortSource } from './sort-source.ts';
@@ -26,7 +26,7 @@ export class Sorter {
   readonly #mustBeDeterministic: boolean;
   readonly #maxBytes: number;
   #usedBytes = 0;
-  #steps = 0;
+  readonly #pace = new YieldPacer();
 
   constructor(call: Call, options: SortOptions) {
     this.#options = options;
@@ -45,7 +45,7 @@ export class Sorter {
     for (const element of elements) {
       for (const pattern of this.#gets) {
         values.push(this.#valueOf(pattern, element));
-        if (this.#shouldYield()) yield;
+        if (this.#pace.shouldYield(0)) yield;
       }
     }
     return values;
@@ -72,7 +72,7 @@ export class Sorter {
       const element = next();
       this.#use(element.length);
       elements.push(bytesAsText(element));
-      if (this.#shouldYield()) yield;
+      if (this.#pace.shouldYield(0)) yield;
     }
     return elements;
   }
@@ -84,7 +84,7 @@ export class Sorter {
     for (const element of elements) {
       const text = by === undefined ? element : this.#valueOf(by, element);
       items.push({ element, weight: isAlphabetic ? text : numberIn(text ?? '') });
-      if (this.#shouldYield()) yield;
+      if (this.#pace.shouldYield(0)) yield;
     }
     return items;
   }
@@ -101,11 +101,6 @@ export class Sorter {
     throw new TorcLimitError(
       `ERR SORT may use at most ${this.#maxBytes} bytes of memory: sort fewer elements, or keep them in a sorted set`,
     );
-  }
-
-  #shouldYield(): boolean {
-    this.#steps += 1;
-    return this.#steps % ENTRIES_PER_YIELD === 0;
   }
 }
 

@@ -152,12 +152,10 @@ const zadd: CommandTableRow = {
 };
 
 const zincrby: CommandTableRow = {
+  ...zadd,
   name: 'zincrby',
   hasShortReply: true,
-  writes: true,
-  flags: ['denyoom', 'fast'],
   keySpecs: [{ flags: ['RW', 'access', 'update'] }],
-  since: '1.2.0',
   summary: "Adds a number to a member's score and returns the result.",
   complexity: 'O(log N)',
   syntax: 'key increment:double member',
@@ -182,13 +180,11 @@ const REMOVALS: ArgumentBatchingSpec<SortedSet> = {
 };
 
 const zrem: CommandTableRow = {
+  ...zadd,
   name: 'zrem',
-  writes: true,
   flags: ['fast'],
   keySpecs: [{ flags: ['RW', 'delete'] }],
-  since: '1.2.0',
   summary: 'Removes members from a sorted set.',
-  complexity: 'O(log N) for each member',
   syntax: 'key member ...',
   run(call): void {
     const set = openSortedSet(call, 1);

@@ -132,16 +132,12 @@ function parseClaimOptions(call: Call, first: number, claims: Claims): { isForce
 }
 
 const xautoclaim: CommandTableRow = {
+  ...xclaim,
   name: 'xautoclaim',
-  hasShortReply: false,
   since: '6.2.0',
   summary: 'Scans the pending entries of a group, and hands the idle ones to a consumer.',
   complexity: 'O(COUNT log N)',
   syntax: 'key group consumer min-idle-time:integer start [COUNT count:integer] [JUSTID]',
-  writes: true,
-  flags: ['fast'],
-  isQuick: false,
-  tips: ['nondeterministic_output'],
   keySpecs: [{ flags: ['RW', 'delete'] }],
   ...timeSlicedCommandHandler(autoClaim),
 };

@@ -3,30 +3,11 @@ import { SimpleStringReply, type ReplyValue } from '@torc/wire/resp/reply-buffer
 import type { Command, KeySpec } from '../command.ts';
 import { parseSyntax, type SyntaxArgument } from './syntax.ts';
 
-/** The categories in the order in which Redis lists them. */
-const CATEGORIES = [
-  'keyspace',
-  'read',
-  'write',
-  'set',
-  'sortedset',
-  'list',
-  'hash',
-  'string',
-  'bitmap',
-  'hyperloglog',
-  'geo',
-  'stream',
-  'pubsub',
-  'admin',
-  'fast',
-  'slow',
-  'blocking',
-  'dangerous',
-  'connection',
-  'transaction',
-  'scripting',
-] as const;
+/** Redis's ACL categories, in Redis's order. Some of them contain no Torc commands. */
+export const CATEGORIES: readonly string[] = [
+  'keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub',
+  'admin fast slow blocking dangerous connection transaction scripting',
+].flatMap((names) => names.split(' '));
 
 /** The command's declared ACL categories, and those that its flags imply. */
 export function categoriesOf(command: Command): readonly string[] {

@@ -4,7 +4,7 @@
  * Rules must round-trip: applying `userRules(user)`, split at spaces, to a new user gives the same user. The ACL file
  * and the users document depend on this, so a word that would not round-trip is rejected.
  */
-import { type CommandCatalog, CATEGORIES, parentCommandOf, asciiLowerCase } from '@torc/commands/acl/command-catalog';
+import { type CommandCatalog, parentCommandOf, asciiLowerCase } from '@torc/commands/acl/command-catalog';
 import {
   ALL_KEYS,
   NEW_USER_DEFAULTS,
@@ -16,6 +16,7 @@ import {
   hasAclFileSeparator,
 } from '@torc/commands/acl/user';
 import { RuleError, UNMATCHED_PARENTHESIS_ERROR } from '@torc/commands/acl/user-store';
+import { CATEGORIES } from '@torc/commands/table/description';
 import { hashPassword } from './passwords.ts';
 
 const SYNTAX = 'Syntax error';

@@ -38,19 +38,15 @@ export class ClientPause {
       this.#writesOnly &&= writesOnly;
       this.#endsMs = Math.max(this.#endsMs, endsMs);
     }
-    this.#arm();
+    this.#timer?.cancel();
+    const leftMs = this.#endsMs - this.#clock.monotonicMs();
+    if (leftMs <= 0) return this.unpause();
+    this.#timer = this.#clock.setTimer(leftMs, () => this.unpause());
   }
 
   unpause(): void {
     this.#timer?.cancel();
     this.isOn = false;
     this.#end();
-  }
-
-  #arm(): void {
-    this.#timer?.cancel();
-    const leftMs = this.#endsMs - this.#clock.monotonicMs();
-    if (leftMs <= 0) return this.unpause();
-    this.#timer = this.#clock.setTimer(leftMs, () => this.unpause());
   }
 }

@@ -5,7 +5,7 @@
 import { latin1Bytes } from '@torc/base/bytes';
 import type { TopicKind } from '@torc/wire/peer/pubsub-messages';
 import type { AdminCall, AdminCommandRow } from '../admin-server.ts';
-import { argText } from '../../args.ts';
+import { argTexts } from '../../args.ts';
 
 const FAMILIES = [
   { kind: 'channel', prefix: '', since: '2.0.0', argument: 'channel', topics: 'channels' },
@@ -49,7 +49,7 @@ export const SUBSCRIBE_COMMANDS: readonly AdminCommandRow[] = FAMILIES.flatMap(
 function subscribe(call: AdminCall, kind: TopicKind, word: string): void {
   const { node, reply, server, session } = call;
   const { subscriptions } = node.broker;
-  const names = namesOf(call);
+  const names = argTexts(call.args, 1);
   const refusal = subscriptions.refusal(session.subscriber, kind, names);
   if (refusal !== undefined) return reply.error(`ERR ${refusal}`);
   const subscriber = (session.subscriber ??= server.newSubscriber(session.id));
@@ -62,16 +62,12 @@ function subscribe(call: AdminCall, kind: TopicKind, word: string): void {
 
 function unsubscribe(call: AdminCall, kind: TopicKind, word: string): void {
   const { subscriber } = call.session;
-  const names = call.args.count > 1 ? namesOf(call) : [...(subscriber?.topics[kind] ?? [])];
+  const names = call.args.count > 1 ? argTexts(call.args, 1) : [...(subscriber?.topics[kind] ?? [])];
   if (names.length === 0) return confirm(call, kind, word, undefined);
   for (const name of names) {
     if (subscriber !== undefined) call.node.broker.subscriptions.remove(subscriber, kind, name);
     confirm(call, kind, word, name);
   }
-}
-
-function namesOf({ args }: AdminCall): string[] {
-  return Array.from({ length: args.count - 1 }, (_, at) => argText(args, at + 1));
 }
 
 /** Writes a confirmation with the number of remaining subscriptions. Shard channels are counted separately. */

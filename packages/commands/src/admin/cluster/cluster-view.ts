@@ -4,6 +4,7 @@
  */
 import { isIpAddress } from '@torc/base/address';
 import { type Level, mayRunWithoutLeader } from '@torc/base/consistency-level';
+import { SLOT_COUNT } from '@torc/base/position';
 import type { SlotRange } from '@torc/control/ring-api';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import type { ReplyRenderer } from '../../render.ts';
@@ -11,8 +12,6 @@ import { servedSlots, slotRangesOf } from '../../routing/slot-map.ts';
 import type { Session } from '../../session.ts';
 import { redisNodeId, type AdminRingAccess } from '../admin-ring.ts';
 import { isNodeRedisClientSession } from './client-addresses.ts';
-
-const SLOTS = 16384;
 
 /**
  * Builds the reply of CLUSTER SLOTS. The format cannot mark a node as down, so down replicas are omitted, as in Redis.
@@ -139,8 +138,8 @@ type ClusterInfoFields = Readonly<Record<string, string | number>>;
 export const STANDALONE_CLUSTER_INFO: ClusterInfoFields = {
   cluster_enabled: 1,
   cluster_state: 'ok',
-  cluster_slots_assigned: SLOTS,
-  cluster_slots_ok: SLOTS,
+  cluster_slots_assigned: SLOT_COUNT,
+  cluster_slots_ok: SLOT_COUNT,
   cluster_slots_pfail: 0,
   cluster_slots_fail: 0,
   cluster_known_nodes: 1,
@@ -166,7 +165,7 @@ export function clusterInfoFields(host: AdminRingAccess, db: number, level: Leve
   // The ioredis client does not connect while `cluster_state` is `fail`. Report `ok` as long as commands work on all
   // slots, be it after an election or without a majority.
   const isCovered = slots.every(({ replicas }) => replicas.some((actor) => !ring.isDown(actor)));
-  const isOk = served === SLOTS || (isCovered && (failed === 0 || mayRunWithoutLeader(level)));
+  const isOk = served === SLOT_COUNT || (isCovered && (failed === 0 || mayRunWithoutLeader(level)));
   return {
     cluster_enabled: 1,
     cluster_state: isOk ? 'ok' : 'fail',

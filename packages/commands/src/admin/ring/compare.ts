@@ -25,14 +25,11 @@ export const torcVerify: AdminCommandRow = {
 };
 
 export const torcRepair: AdminCommandRow = {
+  ...torcVerify,
   name: 'torc.repair',
-  flags: ['admin', 'no_multi'],
-  since: '0.1.0',
   summary:
     'Like TORC.VERIFY, but also repairs the differences. Without arguments, starts repairing all partitions that this node leads.',
-  complexity: 'O(N) with N keys in the partition',
   syntax: '[class partition]',
-  run: ({ reply }) => reply.error(COMMAND_REQUIRES_RING_ERROR),
   onRing(call, ring) {
     if (call.args.count > 1) return compare(call, ring, 'repair');
     const due = ring.repairAll();

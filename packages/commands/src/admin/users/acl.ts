@@ -3,7 +3,7 @@ import { asciiBytes, latin1Bytes } from '@torc/base/bytes';
 import { isKeyspaceEventChannel } from '@torc/node/pubsub/keyspace-events';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { describeDenial } from '../../acl/access-check.ts';
-import { CATEGORIES, asciiLowerCase } from '../../acl/command-catalog.ts';
+import { asciiLowerCase } from '../../acl/command-catalog.ts';
 import { CommandPermissions } from '../../acl/command-permissions.ts';
 import {
   channelRules,
@@ -13,11 +13,12 @@ import {
   userFlags,
   isUserName,
 } from '../../acl/user.ts';
-import { argText, type CommandArgs, NOT_AN_INTEGER } from '../../args.ts';
+import { argText, NOT_AN_INTEGER, argTexts } from '../../args.ts';
 import { arityFits } from '../../dispatch.ts';
 import { subcommandSyntaxError, wrongArity } from '../../errors.ts';
 import { defineAsyncCommandHandlers } from '../../keys/walk.ts';
 import { renderError } from '../../render.ts';
+import { CATEGORIES } from '../../table/description.ts';
 import { clampToSafeInteger } from '../../values/int64.ts';
 import type { AdminCall, AdminContainerCommand, AdminCommandServices } from '../admin-server.ts';
 import { REDACTED } from '../info/slow-log.ts';
@@ -54,7 +55,7 @@ export const acl: AdminContainerCommand = {
       summary: 'Deletes users and closes their connections, on every node.',
       syntax: 'username ...',
       ...defineAsyncCommandHandlers<AdminCommandServices>((call) => {
-        const names = wordsFrom(call.args, 2);
+        const names = argTexts(call.args, 2);
         return changeUsers(call, 'acl|deluser', (users) => users.deleteUsers(names));
       }),
     },
@@ -125,7 +126,7 @@ export const acl: AdminContainerCommand = {
       syntax: 'username [rule ...]',
       isSecret: (_args, arg) => arg >= 2,
       ...defineAsyncCommandHandlers<AdminCommandServices>((call) => {
-        const [name = '', ...rules] = wordsFrom(call.args, 2);
+        const [name = '', ...rules] = argTexts(call.args, 2);
         if (isUserName(name)) return changeUsers(call, 'acl|setuser', (users) => users.setUser(name, rules));
         const problem = name === '' ? 'be empty' : 'contain spaces or null characters';
         return Promise.resolve(renderError(`ERR Usernames can't ${problem}`));
@@ -204,8 +205,4 @@ function aclLog(call: AdminCall): void {
     reply.text('client-info');
     reply.text(clientInfo);
   }
-}
-
-function wordsFrom(args: CommandArgs, first: number): string[] {
-  return Array.from({ length: args.count - first }, (_, at) => argText(args, first + at));
 }
