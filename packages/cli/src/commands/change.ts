@@ -2,17 +2,15 @@
  * `torc add`, `remove`, `replace`, `weight` and `rebalance`. Each shows a plan, asks for confirmation, and waits until
  * the replicas have moved.
  */
-import { Command, InvalidArgumentError } from 'commander';
+import { Command } from 'commander';
 import { addressText, parseAddress } from '@torc/server/settings/node-address';
-import { PeerListError } from '@torc/server/settings/peer-list';
 import { formatReplicationFactor, parseReplicas } from '@torc/server/settings/replicas';
 import { MEMBER_ARGUMENT_HELP, resolveMemberName } from '../membership-changes/member-name.ts';
 import { type MembershipChangeFlags, runMembershipChange } from '../membership-changes/run-membership-change.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
-import { integerParser } from '../flags/flag-values.ts';
+import { integerParser, rethrowAsArgumentError } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions } from '../flags/node-flags.ts';
 import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
-import { rethrowAsArgumentError } from '../settings/member-settings.ts';
 import { type CommandHelp, addExamples } from '../command-help.ts';
 
 const ADDRESS = 'host:port of a node that was started with --standby; append @peer-port if it uses a custom peer port';
@@ -170,10 +168,5 @@ function changing(command: Command, help: CommandHelp, order: OrderBuilder): Com
 }
 
 function address(text: string): string {
-  try {
-    return addressText(parseAddress(text.trim()));
-  } catch (error) {
-    if (!(error instanceof PeerListError)) throw error;
-    throw new InvalidArgumentError(`${error.message}.`);
-  }
+  return rethrowAsArgumentError(() => addressText(parseAddress(text.trim())), '.');
 }

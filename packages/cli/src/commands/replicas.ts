@@ -3,6 +3,7 @@ import process from 'node:process';
 import { Command } from 'commander';
 import { parseReplicasChange } from '@torc/server/settings/replicas';
 import type { ReplicationStatus } from '@torc/server/status';
+import { rethrowAsArgumentError } from '../flags/flag-values.ts';
 import { restrictFlags } from '../flags/mode-flags.ts';
 import { addExamples } from '../command-help.ts';
 import { runAndPrintExpectedErrors } from '../keys/with-store.ts';
@@ -14,7 +15,6 @@ import {
   runMembershipChange,
 } from '../membership-changes/run-membership-change.ts';
 import { printJson } from '../print-json.ts';
-import { rethrowAsArgumentError } from '../settings/member-settings.ts';
 import { addMembershipChangeOptions } from './change.ts';
 
 export function replicasCommand(): Command {

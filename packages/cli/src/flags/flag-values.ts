@@ -1,4 +1,6 @@
 /** Parsers for flag values. Each throws an `InvalidArgumentError` that describes the valid values. */
+import { TextFileError } from '@torc/server/process/text-file';
+import { PeerListError } from '@torc/server/settings/peer-list';
 import { InvalidArgumentError } from 'commander';
 
 const UNITS: readonly (readonly [name: string, bytes: number])[] = [
@@ -58,4 +60,14 @@ export function parseDuration(text: string): number {
 /** Returns an option parser for integers in the given range. */
 export function integerParser(min: number, max: number): (text: string) => number {
   return (text) => parseInteger(text, min, max);
+}
+
+/** Calls a parser of the server, and turns its errors into those of Commander. `ending` is added to the message. */
+export function rethrowAsArgumentError<T>(parse: () => T, ending = ''): T {
+  try {
+    return parse();
+  } catch (error) {
+    if (!(error instanceof PeerListError || error instanceof TextFileError)) throw error;
+    throw new InvalidArgumentError(error.message + ending);
+  }
 }

@@ -7,7 +7,6 @@ import {
   MAX_MEMBERS,
   MEMBER_NAME_PATTERN,
   parsePeerList,
-  PeerListError,
 } from '@torc/server/settings/peer-list';
 import { parseReplicas } from '@torc/server/settings/replicas';
 import { InvalidArgumentError } from 'commander';
@@ -28,13 +27,12 @@ export const RING_MEMBER_SETTINGS: readonly Setting[] = [
     'node',
     'name',
     'name of this node in the ring; used with --peers, --expect, --join or --standby',
-    undefined,
     mapSettingToServerOption('node'),
   ),
   listSetting(
     'peers',
     'initial members of the ring, as name=host:peer-port separated by commas; each may be followed by /resp=, /dc=, /rack=, /host= and /weight=',
-    (peers) => ({ members: rethrowAsArgumentError(() => parsePeerList(peers)) }),
+    (peers) => ({ members: parsePeerList(peers) }),
   ),
   booleanSetting(
     'bootstrap',
@@ -46,9 +44,9 @@ export const RING_MEMBER_SETTINGS: readonly Setting[] = [
       'replicas',
       'n',
       'replicas of each key in a new ring, such as 5, or east=3,west=2 for each data centre; with --peers, it must be the same on all nodes; torc replicas changes it later',
-      '3',
-      (text) => ({ replicas: rethrowAsArgumentError(() => parseReplicas(text)) }),
+      (text) => ({ replicas: parseReplicas(text) }),
     ),
+    defaultValue: '3',
     tomlType: 'number',
     hasImplicitDefault: true,
   },
@@ -56,35 +54,33 @@ export const RING_MEMBER_SETTINGS: readonly Setting[] = [
     'zone',
     'name',
     'availability zone, which is reported to clients and becomes the rack of this member; unlike --rack, it needs no entry in --peers and may change between starts; once all members have one, replicas move to spread over the zones',
-    undefined,
     (zone) => ({ zone: validName(zone) }),
   ),
   textSetting(
     'machine-id',
     'name',
     "identifies the machine, only for the warning about members that share it under different host labels; by default it is derived from the kernel's boot id, and off exempts this node",
-    undefined,
     (id) => ({ machineId: validName(id) }),
   ),
   listSetting(
     'bucket',
     'how each database (bucket) of a new ring handles concurrent writes; for example, db1:siblings keeps all concurrent values in database 1; requires --peers, and must be the same on all nodes',
-    (buckets) => ({ buckets: rethrowAsArgumentError(() => parseBucketList(buckets)) }),
+    (buckets) => ({ buckets: parseBucketList(buckets) }),
   ),
   listSetting(
     'unsharded',
     'databases of a new ring that are unsharded, such as 0-15 or none; all others are sharded; with --peers, it must be the same on all nodes',
-    (databases) => ({ unsharded: rethrowAsArgumentError(() => parseDatabaseList(databases)) }),
+    (databases) => ({ unsharded: parseDatabaseList(databases) }),
   ),
   listSetting(
     'sharded',
     'databases of a new ring that are sharded from the start; by default only database 0 is, if the ring starts with more nodes than replicas; with --peers, it must be the same on all nodes',
-    (databases) => ({ sharded: rethrowAsArgumentError(() => parseDatabaseList(databases)) }),
+    (databases) => ({ sharded: parseDatabaseList(databases) }),
   ),
   listSetting(
     'may-shard',
     'databases that are sharded when this node is added to a ring and gives it more nodes than replicas, such as 0; a database whose recorded uses would fail, or are unknown, stays unsharded',
-    (databases) => ({ mayShard: rethrowAsArgumentError(() => parseDatabaseList(databases)) }),
+    (databases) => ({ mayShard: parseDatabaseList(databases) }),
   ),
   {
     ...choiceSetting(
@@ -108,9 +104,8 @@ export const RING_MEMBER_SETTINGS: readonly Setting[] = [
     'join',
     'host:port',
     'join a new or existing ring through the node with this client address; append @peer-port if that node uses a custom peer port',
-    undefined,
     (endpoint) => {
-      rethrowAsArgumentError(() => parseAddress(endpoint));
+      parseAddress(endpoint);
       return { join: endpoint };
     },
   ),
@@ -145,7 +140,6 @@ export const RING_MEMBER_SETTINGS: readonly Setting[] = [
     'peer-secret-file',
     'file',
     'file of shared secrets that members use to authenticate each other, one per line',
-    undefined,
     mapSettingToServerOption('peerSecretFile'),
   ),
   {
@@ -173,15 +167,6 @@ export function repeatedAttributeWarnings({ resolved }: ResolvedSettings): strin
       return repetitionWarning(`${where}: /${name} of ${node}`, values, false) ?? [];
     });
   });
-}
-
-export function rethrowAsArgumentError<T>(parse: () => T): T {
-  try {
-    return parse();
-  } catch (error) {
-    if (!(error instanceof PeerListError)) throw error;
-    throw new InvalidArgumentError(error.message);
-  }
 }
 
 function validName(text: string): string {

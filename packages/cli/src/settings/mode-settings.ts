@@ -21,17 +21,19 @@ export const REDIS_MODE_SETTINGS: readonly Setting[] = [
       (chosen) => ({ clusterEnabled: chosen === 'yes' }),
     ),
   ),
-  textSetting(
-    'sentinel-name',
-    'name',
-    'master name that Sentinel clients ask for; use the same value on all nodes',
-    DEFAULT_SENTINEL_NAME,
-    (sentinelName) => {
-      // Sentinel's events separate their fields with spaces, and INFO with commas.
-      if (/^[\w.:-]{1,128}$/.test(sentinelName)) return { sentinelName };
-      throw new InvalidArgumentError('expected up to 128 letters, digits and the characters _ . : -');
-    },
-  ),
+  {
+    ...textSetting(
+      'sentinel-name',
+      'name',
+      'master name that Sentinel clients ask for; use the same value on all nodes',
+      (sentinelName) => {
+        // Sentinel's events separate their fields with spaces, and INFO with commas.
+        if (/^[\w.:-]{1,128}$/.test(sentinelName)) return { sentinelName };
+        throw new InvalidArgumentError('expected up to 128 letters, digits and the characters _ . : -');
+      },
+    ),
+    defaultValue: DEFAULT_SENTINEL_NAME,
+  },
   integerSetting(
     'sentinel-port',
     'also act as a Sentinel on this port, with TLS if --tls-port is set; most Sentinel clients can use --port instead',

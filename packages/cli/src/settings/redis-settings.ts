@@ -30,7 +30,6 @@ export const CONNECTION_SETTINGS: readonly Setting[] = [
     'unixsocketperm',
     'mode',
     'permissions of the Unix socket in octal, such as 770; by default the umask decides',
-    undefined,
     socketMode,
   ),
   runtimeSetting('timeout', 'close the connection of a client that is idle for this many seconds; 0 never does', 0),

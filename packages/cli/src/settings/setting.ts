@@ -9,7 +9,14 @@ import type { OperatorPinnedShardingLayouts } from '@torc/server/settings/databa
 import type { PeerSettings } from '@torc/server/join/peer-network';
 import type { EngineOptions } from '@torc/storage/options';
 import { InvalidArgumentError } from 'commander';
-import { parseDuration, parseFraction, parseSize, parseInteger, sizeText } from '../flags/flag-values.ts';
+import {
+  parseDuration,
+  parseFraction,
+  parseSize,
+  parseInteger,
+  rethrowAsArgumentError,
+  sizeText,
+} from '../flags/flag-values.ts';
 
 import type { RingFormationSettings } from './ring-formation.ts';
 
@@ -183,27 +190,21 @@ export function choiceSetting<const Name extends string>(
   };
 }
 
-/** A free-text setting. `valueName` names its argument in `--help`. */
-export function textSetting(
-  name: string,
-  valueName: string,
-  about: string,
-  defaultValue: string | undefined,
-  into: Into<string>,
-): Setting {
+/** A free-text setting without a default. `valueName` names its argument in `--help`. */
+export function textSetting(name: string, valueName: string, about: string, into: Into<string>): Setting {
   const read = (given: string): StartOptions => {
     if (given === '') throw new InvalidArgumentError('the value must not be empty.');
     // Catches unescaped Windows paths: in TOML, "C:\torc" contains a tab and must be written "C:\\torc".
     if (/\p{Cc}/u.test(given))
       throw new InvalidArgumentError('the value contains a control character; in a TOML file, write \\ as \\\\.');
-    return into(given);
+    return rethrowAsArgumentError(() => into(given));
   };
-  return { name, valueName, about, defaultValue, tomlType: 'none', normalize: trimAndUnquote, read };
+  return { name, valueName, about, defaultValue: undefined, tomlType: 'none', normalize: trimAndUnquote, read };
 }
 
 /** A free-text setting without a default. As in Redis, an empty value turns it off: `--logfile ""`. */
 export function optionalTextSetting(name: string, valueName: string, about: string, into: Into<string>): Setting {
-  const setting = textSetting(name, valueName, about, undefined, into);
+  const setting = textSetting(name, valueName, about, into);
   return { ...setting, read: (text) => (text === '' ? {} : setting.read(text)) };
 }
 
@@ -225,7 +226,7 @@ export function secretSetting(name: string, about: string, into: Into<string>): 
 
 /** A comma-separated list. A file may also give it as an array. */
 export function listSetting(name: string, about: string, into: Into<string>): Setting {
-  return { ...textSetting(name, 'list', about, undefined, into), tomlType: 'list' };
+  return { ...textSetting(name, 'list', about, into), tomlType: 'list' };
 }
 
 export function withImplicitDefault(setting: Setting): Setting {

@@ -33,7 +33,7 @@ import { InvalidArgumentError } from 'commander';
 import { parseLevel } from '../flags/data-flags.ts';
 import { sizeText } from '../flags/flag-values.ts';
 import { parseHosts } from '../flags/host-list.ts';
-import { rethrowAsArgumentError, RING_MEMBER_SETTINGS } from './member-settings.ts';
+import { RING_MEMBER_SETTINGS } from './member-settings.ts';
 import { REDIS_MODE_SETTINGS } from './mode-settings.ts';
 import { CONNECTION_SETTINGS, DIAGNOSTIC_SETTINGS, parseBindList, PROCESS_SETTINGS } from './redis-settings.ts';
 import {
@@ -84,22 +84,19 @@ export const START_SETTINGS: readonly SettingGroup[] = [
           'bind',
           'addresses',
           'addresses to listen on, separated by commas; a ring member defaults to its advertised address',
-          '127.0.0.1',
           (typed) => {
             const bind = parseBindList(typed);
             return { host: bind[0] as string, bind };
           },
         ),
+        defaultValue: '127.0.0.1',
         tomlType: 'list',
       },
       textSetting(
         'advertise',
         'host',
         'host name or address at which clients and peers reach this node; if ports are mapped, use host:port@peer-port',
-        undefined,
-        (typed) => ({
-          advertise: rethrowAsArgumentError(() => parseAdvertisedAddress(typed)),
-        }),
+        (typed) => ({ advertise: parseAdvertisedAddress(typed) }),
       ),
       integerSetting(
         'max-connections',
@@ -162,7 +159,6 @@ export const START_SETTINGS: readonly SettingGroup[] = [
           'http-hosts',
           'names',
           'host names that HTTP clients may use besides localhost and those of --bind and --advertise, separated by commas',
-          undefined,
           (typed) => ({ httpHosts: parseHosts(typed) }),
         ),
         tomlType: 'list',
@@ -178,7 +174,6 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         'metrics-bind',
         'address',
         'address of the metrics endpoint, which has no authentication; defaults to loopback',
-        undefined,
         (typed) => {
           const [metricsHost = '', more] = parseHosts(typed);
           if (more !== undefined) throw new InvalidArgumentError('expected a single address.');
@@ -204,9 +199,9 @@ export const START_SETTINGS: readonly SettingGroup[] = [
           'data',
           'directory',
           'data directory; created if missing',
-          './data/node-1',
           mapSettingToServerOption('dataDirectory'),
         ),
+        defaultValue: './data/node-1',
         // Quotes and spaces around a setting's value are normally stripped. Keep them if a directory with exactly that
         // name exists, because it may hold the node's data.
         normalize: (typed) => (existsSync(typed) ? typed : trimAndUnquote(typed)),
@@ -301,7 +296,6 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         'autoscale',
         'file',
         'autoscaler policy file, which makes this member eligible to run the autoscaler; irreversibly upgrades the stored ring topology to format version 4',
-        undefined,
         mapSettingToServerOption('policyFile'),
       ),
       choiceSetting(
@@ -336,15 +330,13 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         'dc',
         'name',
         'data centre of this node; like --rack, --host-label and --weight, it is for ring members, and must match any entry of this node in --peers',
-        undefined,
         mapSettingToServerOption('dc'),
       ),
-      textSetting('rack', 'name', 'rack of this node', undefined, mapSettingToServerOption('rack')),
+      textSetting('rack', 'name', 'rack of this node', mapSettingToServerOption('rack')),
       textSetting(
         'host-label',
         'name',
         'physical host of this node; two replicas of a key never share a host; defaults to the node name',
-        undefined,
         mapSettingToServerOption('hostLabel'),
       ),
       integerSetting(
@@ -402,24 +394,8 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         [0, 40],
         mapSettingToStorageEngineOption('filterBitsPerKey'),
       ),
-      choiceSetting(
-        'codec',
-        'compression of tables in all sorted runs except the oldest',
-        CODECS[USUAL.codec],
-        CODECS,
-        (codec) => ({
-          engine: { codec: codecNumber(codec) },
-        }),
-      ),
-      choiceSetting(
-        'bottom-codec',
-        'compression of tables in the oldest (bottom) sorted run',
-        CODECS[USUAL.bottomCodec],
-        CODECS,
-        (codec) => ({
-          engine: { bottomCodec: codecNumber(codec) },
-        }),
-      ),
+      codecSetting('codec', 'compression of tables in all sorted runs except the oldest', 'codec'),
+      codecSetting('bottom-codec', 'compression of tables in the oldest (bottom) sorted run', 'bottomCodec'),
       sizeSetting(
         'table-bytes',
         'target size of the tables that compaction writes',
@@ -458,13 +434,15 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         [0, 16],
         mapSettingToStorageEngineOption('compactionThreads'),
       ),
-      textSetting(
-        'key-index',
-        'databases',
-        'databases, such as 0,3-5, that always have an index for listing keys by prefix; with auto, only the first TORC.RANGE starts one; none deletes all',
-        'auto',
-        (text) => ({ engine: { keyIndex: parseKeyIndex(text) } }),
-      ),
+      {
+        ...textSetting(
+          'key-index',
+          'databases',
+          'databases, such as 0,3-5, that always have an index for listing keys by prefix; with auto, only the first TORC.RANGE starts one; none deletes all',
+          (text) => ({ engine: { keyIndex: parseKeyIndex(text) } }),
+        ),
+        defaultValue: 'auto',
+      },
       sizeSetting(
         'scrub-rate',
         'read rate of the background check for damaged tables, in bytes per second; 0 disables the check',
@@ -482,9 +460,9 @@ function usualMemtable({ engine }: StartOptions): string {
   return sizeText(defaultMemtableBytes(engine?.memoryBytes ?? USUAL.memoryBytes));
 }
 
-function codecNumber(name: (typeof CODECS)[number]): 0 | 1 | 2 {
-  if (name === 'none') return 0;
-  return name === 'lz4' ? 1 : 2;
+function codecSetting(name: string, about: string, option: 'codec' | 'bottomCodec'): Setting {
+  const into = mapSettingToStorageEngineOption(option);
+  return choiceSetting(name, about, CODECS[USUAL[option]], CODECS, (codec) => into(CODECS.indexOf(codec) as 0 | 1 | 2));
 }
 
 function eventClasses(letters: string): StartOptions {
@@ -498,7 +476,8 @@ function levelSetting(access: 'read' | 'write'): Setting {
   const into = mapSettingToServerOption(`${access}Level`);
   const read = (text: string): StartOptions => into(parseLevel(text.toLowerCase()));
   return {
-    ...textSetting(`${access}-level`, 'level', about, 'quorum', read),
+    ...textSetting(`${access}-level`, 'level', about, read),
+    defaultValue: 'quorum',
     tomlType: 'number',
     hasImplicitDefault: true,
   };
@@ -506,5 +485,5 @@ function levelSetting(access: 'read' | 'write'): Setting {
 
 function parseKeyIndex(text: string): KeyIndexSetting {
   const word = text.toLowerCase();
-  return word === 'auto' || word === 'none' ? word : rethrowAsArgumentError(() => parseDatabaseList(text));
+  return word === 'auto' || word === 'none' ? word : parseDatabaseList(text);
 }

@@ -20,21 +20,9 @@ export const TLS_SETTINGS: readonly Setting[] = [
     [0, 65_535],
     mapSettingToServerOption('tlsPort'),
   ),
-  textSetting(
-    'tls-cert-file',
-    'file',
-    'certificate of this node, in PEM',
-    undefined,
-    mapSettingToServerOption('tlsCertFile'),
-  ),
-  textSetting('tls-key-file', 'file', 'private key of this node', undefined, mapSettingToServerOption('tlsKeyFile')),
-  textSetting(
-    'tls-ca-cert-file',
-    'file',
-    'trusted CA certificates',
-    undefined,
-    mapSettingToServerOption('tlsCaCertFile'),
-  ),
+  textSetting('tls-cert-file', 'file', 'certificate of this node, in PEM', mapSettingToServerOption('tlsCertFile')),
+  textSetting('tls-key-file', 'file', 'private key of this node', mapSettingToServerOption('tlsKeyFile')),
+  textSetting('tls-ca-cert-file', 'file', 'trusted CA certificates', mapSettingToServerOption('tlsCaCertFile')),
   {
     ...choiceSetting(
       'tls-auth-clients',
@@ -49,21 +37,18 @@ export const TLS_SETTINGS: readonly Setting[] = [
     'tls-protocols',
     'versions',
     'TLS versions for clients: TLSv1.2, TLSv1.3 or, by default, both',
-    undefined,
     tlsVersions,
   ),
   textSetting(
     'tls-ciphers',
     'list',
     "ciphers for clients with TLS 1.2, in OpenSSL's syntax; defaults to those of Node.js",
-    undefined,
     (tlsCiphers) => requireCiphers({ tlsCiphers }, !/(^|:)TLS_/.test(tlsCiphers)),
   ),
   textSetting(
     'tls-ciphersuites',
     'list',
     'cipher suites for clients with TLS 1.3, separated by colons; defaults to those of Node.js',
-    undefined,
     (tlsCipherSuites) => requireCiphers({ tlsCipherSuites }, /^TLS_\w+(:TLS_\w+)*$/.test(tlsCipherSuites)),
   ),
   booleanSetting(
@@ -75,7 +60,6 @@ export const TLS_SETTINGS: readonly Setting[] = [
     'tls-cluster-ca-cert-file',
     'file',
     'CA certificates trusted for other members; defaults to --tls-ca-cert-file',
-    undefined,
     mapSettingToServerOption('tlsClusterCaCertFile'),
   ),
   integerSetting(

@@ -3,7 +3,7 @@ import { DamageError } from '@torc/base/errors';
 import { UsersError } from '@torc/server/acl/acl-file';
 import { isKnownCommand } from '@torc/server/admin/server-commands';
 import { loadUsersReadOnly } from '@torc/server/open-users';
-import { readPasswordFile, TextFileError } from '@torc/server/process/text-file';
+import { readPasswordFile } from '@torc/server/process/text-file';
 import { InvalidArgumentError } from 'commander';
 import type { ConfigEntry } from './config-file.ts';
 import {
@@ -27,16 +27,12 @@ export const USER_SETTINGS: readonly Setting[] = [
     'requirepass-file',
     'file',
     'file that contains the password of the default user; overrides requirepass',
-    undefined,
-    (path) => ({
-      requirepass: passwordIn(path),
-    }),
+    (path) => ({ requirepass: readPasswordFile(path) }),
   ),
   textSetting(
     'aclfile',
     'file',
     'file of users and their permissions, in Redis ACL syntax',
-    undefined,
     mapSettingToServerOption('aclFile'),
   ),
   secretSetting('users', 'the lines of an ACL file, instead of --aclfile', mapSettingToServerOption('userLines')),
@@ -84,13 +80,4 @@ function disabledCommands(list: string): StartOptions {
   const unknown = names.find((name) => !isKnownCommand(name));
   if (unknown !== undefined) throw new InvalidArgumentError(`there is no command ${unknown}.`);
   return { disabledCommands: [...new Set(names)] };
-}
-
-function passwordIn(path: string): string {
-  try {
-    return readPasswordFile(path);
-  } catch (error) {
-    if (!(error instanceof TextFileError)) throw error;
-    throw new InvalidArgumentError(error.message);
-  }
 }
