@@ -93,16 +93,25 @@ export function isError(value: unknown): value is Error {
   return value instanceof Error || Object.prototype.toString.call(value) === '[object Error]';
 }
 
+type ErrorClasses = readonly (abstract new (...args: never) => Error)[];
+
 /** Returns `fallback` if `call` throws an error of one of the `expected` classes. Other errors are rethrown. */
-export function fallbackOn<T, Fallback>(
-  expected: readonly (abstract new (...args: never) => Error)[],
-  fallback: Fallback,
-  call: () => T,
-): T | Fallback {
+export function fallbackOn<T, Fallback>(expected: ErrorClasses, fallback: Fallback, call: () => T): T | Fallback {
   try {
     return call();
   } catch (error) {
     if (!expected.some((kind) => error instanceof kind)) throw error;
     return fallback;
   }
+}
+
+/** Returns a handler for `Promise.catch` that works like `fallbackOn`. */
+export function fallbackOnRejection<Fallback>(
+  expected: ErrorClasses,
+  fallback: Fallback,
+): (error: unknown) => Fallback {
+  return (error) => {
+    if (!expected.some((kind) => error instanceof kind)) throw error;
+    return fallback;
+  };
 }

@@ -1,5 +1,6 @@
 /** `torc export`: writes the keys of a node or ring to an RDB file, or as JSON Lines. */
 import process from 'node:process';
+import { fallbackOnRejection } from '@torc/base/errors';
 import { parseDatabaseList } from '@torc/server/settings/database-list';
 import { AskError } from '@torc/server/net/ask-server';
 import { Command, InvalidArgumentError, Option } from 'commander';
@@ -14,6 +15,7 @@ import { parseDatabasesArgument } from '../flags/database-list.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { EXIT_FAILED, runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
+import { sumBy } from '../sum-by.ts';
 import { countWithNounText, sizeText } from '../table.ts';
 import { addExamples } from '../command-help.ts';
 import { showProgress } from '../work-progress.ts';
@@ -133,13 +135,9 @@ async function write(
 
 /** Returns 0 if the node gives no estimate, for example because the user may not ask for it. */
 async function estimateKeys(flags: NodeConnectionFlags, dbs: readonly number[]): Promise<number> {
-  try {
-    const all = await askForJson<{ db: number; keys: number | null }[]>(flags, ['TORC.DB', 'LIST']);
-    return all.reduce((sum, { db, keys }) => sum + (dbs.includes(db) ? (keys ?? 0) : 0), 0);
-  } catch (error) {
-    if (!(error instanceof AskError)) throw error;
-    return 0;
-  }
+  const listed = askForJson<readonly { db: number; keys: number | null }[]>(flags, ['TORC.DB', 'LIST']);
+  const all = await listed.catch(fallbackOnRejection([AskError], []));
+  return sumBy(all, ({ db, keys }) => (dbs.includes(db) ? (keys ?? 0) : 0));
 }
 
 /** Returns the line for standard error. */

@@ -1,15 +1,17 @@
 /** `torc get`: prints the value of a key, the elements of a collection, or all versions of a key. */
 import process from 'node:process';
 import type { Level } from '@torc/base/consistency-level';
+import { fallbackOnRejection } from '@torc/base/errors';
 import { TorcError, UnknownOutcome } from '@torc/client/api/errors';
 import type { Store } from '@torc/client/api/store';
-import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
+import { ErrorReply } from '@torc/wire/resp/reply';
 import { Command, Option } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
 import { type JsonTextOrHexBytes, toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
 import { sendCommandToNode, type NodeEndpoint } from '../ask-node.ts';
 import { addKeyOptions, parseKeyArgument, type KeyCommandFlags } from '../flags/data-flags.ts';
 import { integerParser } from '../flags/flag-values.ts';
+import { itemsOf } from '../import/reply-fields.ts';
 import { COLLECTION_READERS, type SendCommand } from '../keys/collection-reader.ts';
 import { printCollection } from '../keys/print-collection.ts';
 import { formatReadResult } from '../keys/read-result-text.ts';
@@ -117,13 +119,8 @@ function failRead(error: unknown): never {
 }
 
 /** Like `versionsOf`, but tolerates failure: a value that was read is printed even if its siblings cannot be listed. */
-async function versionsIfKnown(flags: GetFlags, key: Uint8Array): Promise<readonly Version[] | undefined> {
-  try {
-    return await versionsOf(flags, key, flags.level);
-  } catch (error) {
-    if (!(error instanceof AskError)) throw error;
-    return undefined;
-  }
+function versionsIfKnown(flags: GetFlags, key: Uint8Array): Promise<readonly Version[] | undefined> {
+  return versionsOf(flags, key, flags.level).catch(fallbackOnRejection([AskError], undefined));
 }
 
 function versionRow({ dot, value, expiresAtMs }: Version): TableRow {
@@ -160,8 +157,8 @@ async function versionsOf(
     ...(level === undefined ? [] : ['LEVEL', String(level)]),
   ]);
   if (reply instanceof ErrorReply) throw new AskError(`TORC.SIBLINGS: ${reply.text}`);
-  return listOf(reply).map((version) => {
-    const [dot, value, expiresAtMs] = listOf(version);
+  return itemsOf(reply).map((version) => {
+    const [dot, value, expiresAtMs] = itemsOf(version);
     return {
       dot: dot instanceof Uint8Array ? Buffer.from(dot).toString('latin1') : '?',
       value: value instanceof Uint8Array ? value : undefined,
@@ -173,8 +170,4 @@ async function versionsOf(
 /** Filters out tombstones and expired versions. */
 function liveOf(versions: readonly Version[], nowMs: number): readonly Version[] {
   return versions.filter(({ value, expiresAtMs }) => value !== undefined && (expiresAtMs === 0 || expiresAtMs > nowMs));
-}
-
-function listOf(reply: Reply): readonly Reply[] {
-  return Array.isArray(reply) ? (reply as readonly Reply[]) : [];
 }

@@ -5,8 +5,9 @@
 import { readdirSync } from 'node:fs';
 import { join } from 'node:path';
 import type { MemberAddress } from '@torc/base/address';
-import { DamageError, DiskError, UnknownFormatError } from '@torc/base/errors';
+import { DamageError, DiskError, fallbackOn, UnknownFormatError } from '@torc/base/errors';
 import { readStoredMember, type StoredMember } from '@torc/server/join/stored-member';
+import { fallbackOnCodes } from '@torc/server/process/error-code';
 import { PEER_PORT_OFFSET } from '@torc/server/settings/peer-list';
 import { ReadOnlyDisk } from '../read-only-disk.ts';
 
@@ -89,21 +90,12 @@ function newestDirectory(directories: readonly Directory[], founders: readonly D
 
 /** Returns `undefined` if `path` is not a member's directory, or is unreadable. A founder reports that as it starts. */
 function readDirectory(path: string): Directory | undefined {
-  try {
-    const stored = readStoredMember(new ReadOnlyDisk(path));
-    return stored && { ...stored, path };
-  } catch (error) {
-    if (![DamageError, DiskError, UnknownFormatError].some((kind) => error instanceof kind)) throw error;
-    return undefined;
-  }
+  const stored = fallbackOn([DamageError, DiskError, UnknownFormatError], undefined, () =>
+    readStoredMember(new ReadOnlyDisk(path)),
+  );
+  return stored && { ...stored, path };
 }
 
 export function namesIn(directory: string): string[] {
-  try {
-    return readdirSync(directory);
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException;
-    if (code === 'ENOENT' || code === 'ENOTDIR') return [];
-    throw error;
-  }
+  return fallbackOnCodes(['ENOENT', 'ENOTDIR'], [], () => readdirSync(directory));
 }

@@ -1,5 +1,5 @@
 /** Applies Redis's default port and bind addresses. They replace Torc's defaults whenever a redis.conf is given. */
-import { DamageError } from '@torc/base/errors';
+import { DamageError, fallbackOn } from '@torc/base/errors';
 import { loadUsersReadOnly } from '@torc/server/open-users';
 import { type ResolvedSettings, sourceOf } from '../settings/resolve-settings.ts';
 import { mergeStartOptions, type StartOptions } from '../settings/setting.ts';
@@ -52,11 +52,10 @@ export function withDefault(
 function isPasswordSet(options: StartOptions): boolean {
   if ((options.requirepass ?? options.aclFile ?? options.userLines ?? '') === '') return false;
   validateAclFile(options);
-  try {
-    return loadUsersReadOnly({ ...options, dataDirectory: options.dataDirectory ?? '' }).needsPassword;
-  } catch (error) {
-    // A damaged users file is reported when the node starts.
-    if (error instanceof DamageError) return false;
-    throw error;
-  }
+  // A damaged users file is reported when the node starts.
+  return fallbackOn(
+    [DamageError],
+    false,
+    () => loadUsersReadOnly({ ...options, dataDirectory: options.dataDirectory ?? '' }).needsPassword,
+  );
 }

@@ -7,7 +7,7 @@ import { readdirSync, realpathSync } from 'node:fs';
 import { join, resolve, sep } from 'node:path';
 import { Glob } from '@torc/base/glob';
 import { decodeTextFile } from '@torc/server/process/decode-text-file';
-import { errorCodeOf, fallbackOnSystemError } from '@torc/server/process/error-code';
+import { errorCodeOf, fallbackOnCodes, fallbackOnSystemError } from '@torc/server/process/error-code';
 import { readTextFile, TextFileError } from '@torc/server/process/text-file';
 import { splitInline } from '@torc/wire/resp/inline';
 import { MAX_CONFIG_BYTES } from '../settings/config-text.ts';
@@ -131,10 +131,5 @@ function namesIn(directory: string): readonly string[] {
 }
 
 function unlessMissing(list: () => readonly string[]): readonly string[] {
-  try {
-    return list();
-  } catch (error) {
-    if (['ENOENT', 'ENOTDIR'].includes(errorCodeOf(error))) return [];
-    throw error;
-  }
+  return fallbackOnCodes(['ENOENT', 'ENOTDIR'], [], list);
 }

@@ -2,6 +2,7 @@
  * Suggests a correction for a configuration line that is not valid TOML. Common mistakes come from other formats:
  * unquoted values, `port: 7379`, `port 7379`, and typographic quotes.
  */
+import { fallbackOn } from '@torc/base/errors';
 import { InvalidArgumentError } from 'commander';
 import { closestName } from './closest-name.ts';
 import type { Setting } from './setting.ts';
@@ -39,7 +40,8 @@ export function suggestLineFix(whole: string, settings: readonly Setting[]): str
   const meant = settings.find((setting) => setting.name === guessSettingName(name, settings));
   const bare = value.replace(/\s+#.*$/, '').replace(/[;,]\s*$/, '');
   const text = meant?.normalize(bare.replaceAll(TYPOGRAPHIC_QUOTES, '"').replace(/^"(?=[^"]*$)/, '')) ?? '';
-  if (meant === undefined || !isValue(meant, text)) return `${form}${USUAL}`;
+  const isValid = fallbackOn([InvalidArgumentError], false, () => meant?.read(text) !== undefined);
+  if (meant === undefined || !isValid) return `${form}${USUAL}`;
   if (meant.isSecret === true) return `${form}write ${meant.name} = "…", with the secret in the quotes`;
   const remedy = tomlLine(meant, meant.tomlType === 'number' ? text.replace(/^0+(?=\d)/, '') : text);
   if (remedy.replaceAll(' ', '') === whole.replaceAll(/[ \t]/g, '')) return undefined;
@@ -66,14 +68,4 @@ function formOf(typed: string, line: string): string {
   if (line.startsWith(';') || line.startsWith('//')) return 'a comment begins with #: ';
   if (line === '---' || between.includes(':')) return 'this is YAML, but the file must be TOML: ';
   return between !== '' && !between.includes('=') ? 'this is redis.conf syntax, but the file must be TOML: ' : '';
-}
-
-function isValue(setting: Setting, text: string): boolean {
-  try {
-    setting.read(text);
-    return true;
-  } catch (error) {
-    if (!(error instanceof InvalidArgumentError)) throw error;
-    return false;
-  }
 }

@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import type { Socket } from 'node:net';
 import process from 'node:process';
 import { type ManagedNode, type NodeProvider, ProviderError } from '@torc/control/autoscale/provider';
-import { errorCodeOf } from '../process/error-code.ts';
+import { errorCodeOf, fallbackOnCodes } from '../process/error-code.ts';
 import { childEnvironment } from '../process/child-environment.ts';
 
 /** How much of the end of a failed program's standard error is shown. */
@@ -86,9 +86,5 @@ function run(program: string, args: readonly string[], timeoutMs: number): Promi
 }
 
 function killGroup(pid: number | undefined): void {
-  try {
-    if (pid !== undefined) process.kill(-pid, 'SIGKILL');
-  } catch (error) {
-    if (errorCodeOf(error) !== 'ESRCH' && errorCodeOf(error) !== 'EPERM') throw error;
-  }
+  if (pid !== undefined) fallbackOnCodes(['ESRCH', 'EPERM'], false, () => process.kill(-pid, 'SIGKILL'));
 }

@@ -10,7 +10,7 @@ import process from 'node:process';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { type ManagedNode, type NodeProvider, ProviderError } from '@torc/control/autoscale/provider';
 import { liveHolderPid } from '../directory/lock-holder.ts';
-import { errorCodeOf } from '../process/error-code.ts';
+import { errorCodeOf, fallbackOnCodes } from '../process/error-code.ts';
 import { childEnvironment } from '../process/child-environment.ts';
 import { OWNER_ONLY_DIRECTORY_MODE } from '../process/file-access.ts';
 
@@ -79,11 +79,7 @@ export async function stopNode(data: string): Promise<void> {
   for (const signal of ['SIGTERM', 'SIGKILL'] as const) {
     const pid = liveHolderPid(data);
     if (pid === undefined) break;
-    try {
-      process.kill(pid, signal);
-    } catch (error) {
-      if (errorCodeOf(error) !== 'ESRCH') throw error;
-    }
+    fallbackOnCodes(['ESRCH'], false, () => process.kill(pid, signal));
     const untilMs = performance.now() + STOP_MS;
     while (liveHolderPid(data) !== undefined && performance.now() < untilMs) await sleep(POLL_MS);
   }

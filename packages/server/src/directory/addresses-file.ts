@@ -1,6 +1,7 @@
 /** The stored addresses of members whose address has changed (`docs/internals/formats/addresses.md`). */
 import type { MemberAddress } from '@torc/base/address';
 import { asciiBytes } from '@torc/base/bytes';
+import { fallbackOn } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { readSmallText, replaceSmallFile, withChecksum } from '@torc/node/documents/small-file';
 import { addressText, parseAddress } from '../settings/node-address.ts';
@@ -22,17 +23,14 @@ export interface AddressChange {
 export function readAddressChangesFile(disk: Disk): readonly AddressChange[] | undefined {
   const text = readSmallText(disk, ADDRESSES_FILE, MAX_BYTES);
   if (text === undefined) return [];
-  try {
+  return fallbackOn([PeerListError], undefined, () => {
     const moves = [...text.matchAll(/^moved (\S+) (\S+) (\S+)$/gm)].map(([, node = '', listed = '', now = '']) => ({
       node,
       listed: parseAddress(listed),
       now: parseAddress(now),
     }));
     return textOf(moves) === text ? moves : undefined;
-  } catch (error) {
-    if (!(error instanceof PeerListError)) throw error;
-    return undefined;
-  }
+  });
 }
 
 /** Resolves when the file is durable. */

@@ -24,7 +24,7 @@ import { DiskReserve } from '@torc/storage/disk-reserve';
 import { systemErrorToDiskError } from '../ports/disk-fs-file.ts';
 import { FsDisk, makeDirectoryDurably } from '../ports/disk-fs.ts';
 import { restrictEmptyDirectoryToOwner } from '../process/file-access.ts';
-import { errorCodeOf } from '../process/error-code.ts';
+import { errorCodeOf, fallbackOnCodes } from '../process/error-code.ts';
 import { withTakeoverMutex, readMutexOwner, readTextIfExists, removeMutex } from './takeover-mutex.ts';
 import {
   type LockHolder,
@@ -258,11 +258,7 @@ async function writeHeartbeat(path: string, holder: LockHolder): Promise<boolean
 }
 
 function removeIfExists(path: string): void {
-  try {
-    unlinkSync(path);
-  } catch (error: unknown) {
-    if (errorCodeOf(error) !== 'ENOENT') throw error;
-  }
+  fallbackOnCodes(['ENOENT'], undefined, () => unlinkSync(path));
 }
 
 /** Throws on operating systems where Torc cannot store data. Clients and in-memory rings run anywhere. */

@@ -8,11 +8,12 @@
  *    keeps incrementing the heartbeat counter in the file (`lock-watch.ts`).
  * 3. Earlier releases write no heartbeats, so only rule 1 applies to their lock files.
  */
-import { readFileSync, readlinkSync, statfsSync } from 'node:fs';
+import { readlinkSync, statfsSync } from 'node:fs';
 import { hostname } from 'node:os';
 import { join } from 'node:path';
 import { errorCodeOf, fallbackOnSystemError } from '../process/error-code.ts';
 import { bootId } from '../process/machine-id.ts';
+import { readTextOrEmpty } from '../process/text-file.ts';
 
 export const LOCK_FILE_NAME = 'LOCK';
 
@@ -65,7 +66,7 @@ export function thisProcessAsHolder(nonce: string): LockHolder {
 
 /** The pid of the process that uses a directory, or `undefined` if no visible process does. Does not take the lock. */
 export function liveHolderPid(directory: string): number | undefined {
-  const holder = parseLockFile(readOrEmpty(join(directory, LOCK_FILE_NAME)));
+  const holder = parseLockFile(readTextOrEmpty(join(directory, LOCK_FILE_NAME)));
   return holder !== undefined && lockHolderStateOf(holder, directory) === 'alive' ? holder.pid : undefined;
 }
 
@@ -143,7 +144,7 @@ function isRunning(holder: LockHolder): boolean {
 
 function startTimeOf(pid: number): string {
   // The command name is in parentheses and may contain any character, so count fields from the last parenthesis.
-  const stat = readOrEmpty(`/proc/${pid}/stat`);
+  const stat = readTextOrEmpty(`/proc/${pid}/stat`);
   return stat.slice(stat.lastIndexOf(')') + 2).split(' ')[19] ?? '';
 }
 
@@ -160,8 +161,4 @@ const LOCAL_FILE_SYSTEMS: ReadonlySet<number> = new Set([
 
 function isOnThisMachine(directory: string): boolean {
   return fallbackOnSystemError(false, () => bootId() !== '' && LOCAL_FILE_SYSTEMS.has(statfsSync(directory).type));
-}
-
-function readOrEmpty(path: string): string {
-  return fallbackOnSystemError('', () => readFileSync(path, 'utf8'));
 }

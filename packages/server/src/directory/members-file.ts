@@ -3,7 +3,6 @@
  * written before the node uses the list and never changes, so a restart needs no other node. See
  * `docs/internals/formats/members.md`.
  */
-import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Advice, SERVER_ADVICE } from '@torc/base/advice';
 import { asciiBytes } from '@torc/base/bytes';
@@ -16,7 +15,7 @@ import {
   requireKnownFileFormatVersion,
   withChecksum,
 } from '@torc/node/documents/small-file';
-import { fallbackOnSystemError } from '../process/error-code.ts';
+import { readTextOrEmpty } from '../process/text-file.ts';
 import {
   validateMemberList,
   memberText,
@@ -77,8 +76,7 @@ export function requireNoMembersFile(disk: Disk, advice: Advice = SERVER_ADVICE)
  * the node opens it.
  */
 export function readNodeNameIfSoleRingFounder(directory: string): string | undefined {
-  const [, node, lines] =
-    FORM.exec(fallbackOnSystemError('', () => readFileSync(join(directory, MEMBERS_FILE), 'latin1'))) ?? [];
+  const [, node, lines] = FORM.exec(readTextOrEmpty(join(directory, MEMBERS_FILE))) ?? [];
   return listOf(lines ?? '').length === 1 ? node : undefined;
 }
 

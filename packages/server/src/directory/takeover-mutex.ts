@@ -16,7 +16,7 @@
  */
 import { mkdirSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { errorCodeOf } from '../process/error-code.ts';
+import { errorCodeOf, fallbackOnCodes } from '../process/error-code.ts';
 import { type LockHolder, lockFileText, LOCK_FILE_NAME, parseLockFile } from './lock-holder.ts';
 import { retryOpenWithSpareDescriptors } from '../process/spare-descriptors.ts';
 
@@ -59,12 +59,9 @@ export function removeMutex(directory: string, text: string, nonce: string): voi
 
 /** Returns `undefined` if the file does not exist. */
 export function readTextIfExists(path: string): string | undefined {
-  try {
-    return retryOpenWithSpareDescriptors(() => readFileSync(path, 'utf8'));
-  } catch (error: unknown) {
-    if (['ENOENT', 'ENOTDIR', 'EISDIR', 'ESTALE'].includes(errorCodeOf(error))) return undefined;
-    throw error;
-  }
+  return fallbackOnCodes(['ENOENT', 'ENOTDIR', 'EISDIR', 'ESTALE'], undefined, () =>
+    retryOpenWithSpareDescriptors(() => readFileSync(path, 'utf8')),
+  );
 }
 
 function enter(directory: string, mutex: string, holder: LockHolder): boolean {

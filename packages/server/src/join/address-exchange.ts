@@ -6,7 +6,7 @@
 import { setMaxListeners } from 'node:events';
 import process from 'node:process';
 import type { MemberAddress } from '@torc/base/address';
-import { DiskError } from '@torc/base/errors';
+import { DiskError, fallbackOnRejection } from '@torc/base/errors';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Disk } from '@torc/base/ports/disk';
 import type { Topology } from '@torc/control/ring-api';
@@ -235,12 +235,9 @@ export class MemberAddressExchange {
     void this.#callFounder(node);
     if (clock.monotonicMs() < this.#nextNoticeMs) return;
     this.#nextNoticeMs = clock.monotonicMs() + RETRY_INTERVAL_MS / 2;
-    try {
-      const endpoint = { host: address.host, port: address.respPort };
-      await sendOneRespCommand(endpoint, ringNotice(own, node), { waitMs: RETRY_INTERVAL_MS });
-    } catch (error) {
-      if (!(error instanceof AskError)) throw error;
-    }
+    const endpoint = { host: address.host, port: address.respPort };
+    const sent = sendOneRespCommand(endpoint, ringNotice(own, node), RETRY_INTERVAL_MS);
+    await sent.catch(fallbackOnRejection([AskError], undefined));
   }
 
   #recordAddress(node: string, address: MemberAddress): void {

@@ -3,6 +3,7 @@
  * things: more server addresses to try, the list of founding members, or a topology that includes the joining node. See
  * `docs/internals/protocols/join.md`.
  */
+import { fallbackOn } from '@torc/base/errors';
 import { AskError } from '../net/ask-server.ts';
 import { MIN_SILENCE_BEFORE_ADDRESS_CHANGE_MS } from './member-addresses.ts';
 import { addressText, parseAddress } from '../settings/node-address.ts';
@@ -144,28 +145,25 @@ export function encodeJoinAnswer(answer: JoinAnswer): string {
 export function decodeJoinAnswer(text: string): JoinAnswer {
   const [, code, why = ''] = REFUSAL.exec(text) ?? [];
   if (code !== undefined) throw new JoinRefusal(code.toLowerCase() as RefusalCode, why);
-  const answer = text.startsWith('{') ? answerIn(text) : undefined;
+  const answer = text.startsWith('{')
+    ? fallbackOn([SyntaxError, PeerListError], undefined, () => answerIn(text))
+    : undefined;
   if (answer === undefined)
     throw new AskError(`unexpected reply to a join request: ${JSON.stringify(text.slice(0, 200))}`);
   return answer;
 }
 
 function answerIn(text: string): JoinAnswer | undefined {
-  try {
-    const { joinVersion, state, here, expected, ask, why, members, topology } = JSON.parse(text) as Readonly<
-      Record<string, unknown>
-    >;
-    if (joinVersion !== JOIN_VERSION) return undefined;
-    if (state === 'formed' && isTexts(members)) return { state, members: validateMemberList(members.map(parseMember)) };
-    if (state === 'admitted' && typeof topology === 'string' && BASE64.test(topology)) return { state, topology };
-    if (state !== 'waiting' || typeof here !== 'number' || typeof expected !== 'number') return undefined;
-    if (!isTexts(ask)) return undefined;
-    const endpoints = ask.map((one) => addressText(parseAddress(one)));
-    return { state, here, expected, ask: endpoints, ...(typeof why === 'string' && { why }) };
-  } catch (error) {
-    if (error instanceof SyntaxError || error instanceof PeerListError) return undefined;
-    throw error;
-  }
+  const { joinVersion, state, here, expected, ask, why, members, topology } = JSON.parse(text) as Readonly<
+    Record<string, unknown>
+  >;
+  if (joinVersion !== JOIN_VERSION) return undefined;
+  if (state === 'formed' && isTexts(members)) return { state, members: validateMemberList(members.map(parseMember)) };
+  if (state === 'admitted' && typeof topology === 'string' && BASE64.test(topology)) return { state, topology };
+  if (state !== 'waiting' || typeof here !== 'number' || typeof expected !== 'number') return undefined;
+  if (!isTexts(ask)) return undefined;
+  const endpoints = ask.map((one) => addressText(parseAddress(one)));
+  return { state, here, expected, ask: endpoints, ...(typeof why === 'string' && { why }) };
 }
 
 function isTexts(value: unknown): value is readonly string[] {

@@ -98,7 +98,7 @@ export async function lacksPasswordOf(
 
 /** A ring before release 0.5 would admit this node, and then wait for a member that refuses all its peers. */
 async function requireCompatibleRing(endpoint: Endpoint): Promise<void> {
-  const status = await sendOneRespCommand(endpoint, ['TORC.STATUS'], { waitMs: REQUEST_TIMEOUT_MS });
+  const status = await sendOneRespCommand(endpoint, ['TORC.STATUS'], REQUEST_TIMEOUT_MS);
   const protocol = parseProtocolFromStatus(status);
   if (protocol === undefined || areCompatible(protocol, PROTOCOL)) return;
   const own = { name: 'this node', protocol: PROTOCOL };
@@ -108,7 +108,7 @@ async function requireCompatibleRing(endpoint: Endpoint): Promise<void> {
 /** Sends TORC.JOIN to the client port. Returns the reply, or an empty string if the port requires a password or TLS. */
 async function joinViaClientPort(endpoint: Endpoint, member: string): Promise<string> {
   try {
-    const reply = await sendOneRespCommand(endpoint, ['TORC.JOIN', member], { waitMs: REQUEST_TIMEOUT_MS });
+    const reply = await sendOneRespCommand(endpoint, ['TORC.JOIN', member], REQUEST_TIMEOUT_MS);
     return /^-(NOAUTH|NOPERM|DENIED) /.test(reply) ? '' : reply;
   } catch (error) {
     // If the server accepted the connection and then closed it, assume that the port requires TLS.

@@ -4,6 +4,7 @@
  */
 import type { MemberAddress } from '@torc/base/address';
 import { LevelError, minReplicasFor, parseLevel } from '@torc/base/consistency-level';
+import { fallbackOn } from '@torc/base/errors';
 import { areCompatible, incompatibilityText, MIN_PROTOCOL, PROTOCOL, protocolOf } from '@torc/base/protocol';
 import type { ChangePlanWithDuration } from '@torc/commands/admin/ring/duration-estimate';
 import type {
@@ -77,13 +78,8 @@ export function joinRefusalIfLevelTooHigh(
 }
 
 function minReplicasForReportedLevel(level: string): number {
-  try {
-    return minReplicasFor(parseLevel(level));
-  } catch (error) {
-    if (!(error instanceof LevelError)) throw error;
-    // A later release may have more levels, and checks them itself when it starts.
-    return 1;
-  }
+  // A later release may have more levels, and checks them itself when it starts.
+  return fallbackOn([LevelError], 1, () => minReplicasFor(parseLevel(level)));
 }
 
 /** Warns of a probably forgotten `--host-label` while it can still be corrected. `all` may include `joiner`. */

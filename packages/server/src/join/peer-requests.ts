@@ -3,6 +3,7 @@
  * node, and to exchange addresses and clock readings. See `docs/internals/protocols/peer-auth.md`.
  */
 import type { MemberAddress } from '@torc/base/address';
+import { fallbackOn } from '@torc/base/errors';
 import { protocolFeatures, UNNUMBERED_PROTOCOL } from '@torc/base/protocol';
 import { parseJson } from '@torc/commands/scripting/json-checks';
 import { normalizeHost, isWildcardAddress } from '../net/endpoint.ts';
@@ -86,12 +87,8 @@ export function encodeJoinCandidate({
 export function parseJoinCandidate(line: string): JoinCandidate | undefined {
   const { member, freeBytes, features, settings } = fieldsOf(parseJson(line));
   if (typeof member !== 'string' || !isSize(freeBytes)) return undefined;
-  try {
-    return { member: parseMember(member), freeBytes, ...descriptionOf(features, settings) };
-  } catch (error) {
-    if (!(error instanceof PeerListError)) throw error;
-    return undefined;
-  }
+  const entry = fallbackOn([PeerListError], undefined, () => parseMember(member));
+  return entry && { member: entry, freeBytes, ...descriptionOf(features, settings) };
 }
 
 export function encodeAddressExchangeReply({ places, ...rest }: AddressExchangeReply): string {

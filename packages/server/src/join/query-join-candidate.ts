@@ -4,6 +4,7 @@
  * error message can refer to the port that the operator typed.
  */
 import { type Endpoint, endpointText, type MemberAddress } from '@torc/base/address';
+import { fallbackOnRejection } from '@torc/base/errors';
 import { AskError, sendOneRespCommand } from '../net/ask-server.ts';
 import { DialError, type DialFailure, type PeerDialer } from '../peer-auth/peer-dialer.ts';
 import { REQUEST_TIMEOUT_MS } from './member-requests.ts';
@@ -67,7 +68,10 @@ async function explain(dialer: PeerDialer, typed: Endpoint, peerPort: number, fa
     );
   }
   if (atTyped.failure === 'absent') return new AskError(`nothing is listening on ${address}`, START);
-  const reply = await ping(typed);
+  // The reply is the empty string if the port uses TLS or does not speak RESP.
+  const reply = await sendOneRespCommand(typed, ['PING'], REQUEST_TIMEOUT_MS).catch(
+    fallbackOnRejection([AskError], ''),
+  );
   if (/^('?PONG|-NOAUTH|-NOPERM|-DENIED)/.test(reply)) {
     return new AskError(`the server at ${address} is already serving clients and is not in standby mode`, START);
   }
@@ -77,14 +81,4 @@ async function explain(dialer: PeerDialer, typed: Endpoint, peerPort: number, fa
   }
   const remedy = `${START} and with the peer credentials of the ring; give its address as host:port or host:port@peer-port`;
   return new AskError(`no standby node found at ${address} (peer port: ${failure.message})`, remedy);
-}
-
-/** Sends PING and returns the reply, or an empty string if the port uses TLS or does not speak RESP. */
-async function ping(endpoint: Endpoint): Promise<string> {
-  try {
-    return await sendOneRespCommand(endpoint, ['PING'], { waitMs: REQUEST_TIMEOUT_MS });
-  } catch (error) {
-    if (!(error instanceof AskError)) throw error;
-    return '';
-  }
 }

@@ -33,9 +33,9 @@ export class AskError extends Error {
 export async function sendOneRespCommand(
   endpoint: Endpoint,
   words: readonly string[],
-  { waitMs, remedy = '' }: { readonly waitMs: number; readonly remedy?: string },
+  waitMs: number,
 ): Promise<string> {
-  return replyText(await exchange(endpoint, words, waitMs, remedy));
+  return replyText(await exchange(endpoint, words, waitMs));
 }
 
 /** Converts a RESP reply to text. An error reply gets a leading `-`. */
@@ -45,7 +45,7 @@ export function replyText(reply: Reply): string {
 }
 
 /** Resolves with the first complete reply. */
-function exchange({ host, port }: Endpoint, words: readonly string[], waitMs: number, remedy: string): Promise<Reply> {
+function exchange({ host, port }: Endpoint, words: readonly string[], waitMs: number): Promise<Reply> {
   return new Promise((resolve, reject) => {
     const where = endpointText({ host, port });
     const socket = connect({ host, port, lookup: lookupHost });
@@ -80,7 +80,7 @@ function exchange({ host, port }: Endpoint, words: readonly string[], waitMs: nu
       },
     );
     socket.on('error', ({ code, message }: NodeJS.ErrnoException) => {
-      if (code === 'ECONNREFUSED') fail(new AskError(`nothing is listening on ${where}`, remedy));
+      if (code === 'ECONNREFUSED') fail(new AskError(`nothing is listening on ${where}`));
       else fail(lost(`request to ${where} failed: ${message}`));
     });
   });

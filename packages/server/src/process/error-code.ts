@@ -15,3 +15,13 @@ export function fallbackOnSystemError<T>(fallback: T, call: () => T): T {
     return fallback;
   }
 }
+
+/** Like `fallbackOnSystemError`, but only for errors with one of the given codes. */
+export function fallbackOnCodes<T>(codes: readonly string[], fallback: T, call: () => T): T {
+  try {
+    return call();
+  } catch (error: unknown) {
+    if (!codes.includes(errorCodeOf(error))) throw error;
+    return fallback;
+  }
+}

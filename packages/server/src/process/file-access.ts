@@ -1,6 +1,6 @@
 /** Sets the mode and owner of files and directories that hold data or secrets, or that replace other files. */
 import { chmodSync, fchmodSync, fchownSync, fstatSync, readdirSync, type Stats, statSync } from 'node:fs';
-import { errorCodeOf } from './error-code.ts';
+import { fallbackOnCodes } from './error-code.ts';
 
 /** Read and write access for the owner only. */
 export const OWNER_ONLY_FILE_MODE = 0o600;
@@ -43,11 +43,8 @@ export function restrictEmptyDirectoryToOwner(path: string): void {
 }
 
 function isAllowed(change: () => void): boolean {
-  try {
+  return fallbackOnCodes(NOT_ALLOWED, false, () => {
     change();
     return true;
-  } catch (error) {
-    if (!NOT_ALLOWED.includes(errorCodeOf(error))) throw error;
-    return false;
-  }
+  });
 }

@@ -1,12 +1,11 @@
 /** Identifies the machine that this process runs on. */
 import { createHash } from 'node:crypto';
-import { readFileSync } from 'node:fs';
 import { hostname } from 'node:os';
-import { fallbackOnSystemError } from './error-code.ts';
+import { readTextOrEmpty } from './text-file.ts';
 
 /** The random id that Linux chooses at each boot. Empty on other systems. */
 export function bootId(): string {
-  return fallbackOnSystemError('', () => readFileSync('/proc/sys/kernel/random/boot_id', 'utf8').trim());
+  return readTextOrEmpty('/proc/sys/kernel/random/boot_id').trim();
 }
 
 /**

@@ -3,7 +3,7 @@
  * up the limit. Running out of descriptors is not a disk failure, and must not stop writes.
  */
 import { closeSync, openSync } from 'node:fs';
-import { errorCodeOf } from './error-code.ts';
+import { errorCodeOf, fallbackOnSystemError } from './error-code.ts';
 
 /** Reserved descriptors per thread. */
 export const SPARE_DESCRIPTORS = 8;
@@ -34,10 +34,8 @@ export function retryOpenWithSpareDescriptors<T>(open: () => T): T {
 
 /** Refills the reserve as far as possible. Called after files are closed. */
 export function refillSpareDescriptors(): void {
-  try {
+  // Ignore system errors: either no descriptor is available, or this system has no /dev/null.
+  fallbackOnSystemError(undefined, () => {
     while (spares.length < SPARE_DESCRIPTORS) spares.push(openSync(NOTHING, 'r'));
-  } catch (error: unknown) {
-    // Ignore system errors: either no descriptor is available, or this system has no /dev/null.
-    if (errorCodeOf(error) === '') throw error;
-  }
+  });
 }

@@ -2,9 +2,9 @@
  * Reads small files that hold passwords or users. A client's password may come from a pipe:
  * `--password-file /dev/stdin`.
  */
-import { closeSync, openSync, readSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { decodeTextFile } from './decode-text-file.ts';
-import { errorCodeOf } from './error-code.ts';
+import { errorCodeOf, fallbackOnSystemError } from './error-code.ts';
 
 /** Maximum size of a password file. Published in `docs/reference/limits.md`. */
 const MAX_PASSWORD_BYTES = 4096;
@@ -46,4 +46,9 @@ export function readPasswordFile(path: string): string {
     throw new TextFileError(`${path}: the file has ${lines.length} lines; the password must be its only line`);
   if (password.includes('\uFFFD')) throw new TextFileError(`${path}: the file is not valid UTF-8; save it as UTF-8`);
   return password;
+}
+
+/** Returns the text of a file, or the empty string if it cannot be read. */
+export function readTextOrEmpty(path: string): string {
+  return fallbackOnSystemError('', () => readFileSync(path, 'utf8'));
 }

@@ -1,6 +1,6 @@
 /** Reports the size of a table's Bloom filters, and their measured and theoretical false positive rates. */
 import { readU32 } from '@torc/base/bytes';
-import { DamageError, DiskError } from '@torc/base/errors';
+import { DamageError, DiskError, fallbackOn } from '@torc/base/errors';
 import { isValidFilter, filterMayContain, FILTER_TRAILER_BYTES } from '../filter/bloom.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
 import { readBlockSync } from '../sstable/block-io.ts';
@@ -56,13 +56,10 @@ export function measureBloomFilters(
 }
 
 function readFilter({ compressor }: InspectPorts, table: Table, handle: TableBlock): Uint8Array | undefined {
-  try {
-    const filter = readBlockSync(table.file, table, handle, compressor);
-    return isValidFilter(filter, 0, filter.length) ? filter : undefined;
-  } catch (error) {
-    if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
-    return undefined;
-  }
+  const filter = fallbackOn([DamageError, DiskError], undefined, () =>
+    readBlockSync(table.file, table, handle, compressor),
+  );
+  return filter !== undefined && isValidFilter(filter, 0, filter.length) ? filter : undefined;
 }
 
 /** Counts false positives for random 16-byte keys, which are practically certain to be absent. */

@@ -3,6 +3,7 @@
  * changes. Another asks the source for its position, from which it derives the lag and when to stop.
  */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { fallbackOnRejection } from '@torc/base/errors';
 import { countWithNounText } from '../../table.ts';
 import { LiveStatusLine } from '../../work-progress.ts';
 import { ImportError } from '../import-error.ts';
@@ -73,10 +74,7 @@ export class SourceFollower {
   }
 
   async #poll(isLast: boolean): Promise<SourcePosition | undefined> {
-    const position = await this.#feed.poll(isLast).catch((error: unknown) => {
-      if (!(error instanceof SourceConnectionError)) throw error;
-      return undefined;
-    });
+    const position = await this.#feed.poll(isLast).catch(fallbackOnRejection([SourceConnectionError], undefined));
     this.#isReachable = position !== undefined;
     return position;
   }

@@ -4,6 +4,7 @@
  */
 import { existsSync, readdirSync, readFileSync, type Stats, statSync } from 'node:fs';
 import { basename, dirname, join, resolve } from 'node:path';
+import { fallbackOn } from '@torc/base/errors';
 import { InvalidArgumentError } from 'commander';
 import { modifiedMs, newestOf, snapshotTakenMs } from '../../file-times.ts';
 import { stripControlCharacters } from '../import-error.ts';
@@ -140,12 +141,8 @@ function entriesOf(directory: string): string[] {
 }
 
 function entriesIfDirectory(path: string): string[] {
-  try {
-    return entriesOf(path);
-  } catch {
-    // It is a file, or an unreadable directory such as lost+found.
-    return [];
-  }
+  // It is a file, or an unreadable directory such as lost+found.
+  return fallbackOn([InvalidArgumentError], [], () => entriesOf(path));
 }
 
 function statOf(path: string): Stats {
