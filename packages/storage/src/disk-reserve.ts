@@ -11,6 +11,7 @@
  */
 import { DiskError, fallbackOn } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
+import { closeAfter } from './file-access.ts';
 import type { EngineOptions } from './options.ts';
 
 const RESERVE_NAME = 'reserve';
@@ -187,15 +188,12 @@ export class DiskReserve {
   }
 
   #extendTo(sizeBytes: number): void {
-    const file = this.#open();
-    try {
+    closeAfter(this.#open(), (file) => {
       const zeros = new Uint8Array(Math.min(PIECE_BYTES, this.#stepBytes));
       for (let at = file.sizeBytes(); at < sizeBytes;) {
         at += file.writeNow(zeros, 0, Math.min(zeros.length, sizeBytes - at), at);
       }
-    } finally {
-      file.close();
-    }
+    });
   }
 
   #hold(sizeBytes: number): void {
@@ -213,13 +211,10 @@ export class DiskReserve {
    */
   #trimTo(sizeBytes: number): number {
     if (!this.#exists()) return 0;
-    const file = this.#disk.open(RESERVE_NAME);
-    try {
+    return closeAfter(this.#disk.open(RESERVE_NAME), (file) => {
       if (file.sizeBytes() > sizeBytes) file.truncate(sizeBytes);
       return file.sizeBytes();
-    } finally {
-      file.close();
-    }
+    });
   }
 
   async #write(file: DiskFile, sizeBytes: number): Promise<void> {

@@ -7,6 +7,7 @@ import { DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import { readSmallText } from '@torc/node/documents/small-file';
 import { MembershipError } from '@torc/ring/membership/enrol';
+import { writeNewFile } from '@torc/storage/file-access';
 
 const MARKER_FILE = 'false-ring';
 const MAX_BYTES = 4096;
@@ -15,12 +16,8 @@ export const FALSE_RING_REMEDY: string = `The other ring lacks the writes that t
 
 /** Synchronous, because the process exits next. Without the file, a restarted node serves, and only logs the call. */
 export function markFalseRing(disk: Disk, reason: string): void {
-  const bytes = asciiBytes(`${reason}\n`);
   try {
-    const file = disk.create(MARKER_FILE);
-    for (let at = 0; at < bytes.length;) at += file.writeNow(bytes, at, bytes.length - at, at);
-    file.syncNow();
-    file.close();
+    writeNewFile(disk, MARKER_FILE, asciiBytes(`${reason}\n`));
     disk.syncDirectory('');
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;

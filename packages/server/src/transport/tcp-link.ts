@@ -4,6 +4,7 @@ import { NO_TASK_TIMER, TASK } from '@torc/base/ports/task-timer';
 import type { Socket } from 'node:net';
 import { READ_BUFFER_BYTES, withSharedReadBuffer } from '../net/shared-read-buffer.ts';
 import { writeToSocketSync } from '../net/write-to-socket-sync.ts';
+import type { AuthenticatedPeer } from '../peer-auth/peer-authenticator.ts';
 import type { ByteLink, LinkEndReason, LinkEvents } from './link.ts';
 
 /** How long the other side may take to close after this side has finished. */
@@ -15,20 +16,12 @@ const LINGER_MS = 1000;
  */
 const READ_LIMIT_MS = 3;
 
-/** A connection that has passed peer authentication. */
-export interface AuthenticatedSocket {
-  readonly socket: Socket;
-  /** Bytes that have already been read from the socket. */
-  readonly head?: Uint8Array;
-  readonly node?: string;
-}
-
-type Dial = (signal: AbortSignal) => Promise<AuthenticatedSocket | LinkEndReason>;
+type Dial = (signal: AbortSignal) => Promise<AuthenticatedPeer | LinkEndReason>;
 
 export class TcpLink implements ByteLink {
   authenticatedNode: string | undefined;
   readonly #clock: Clock;
-  readonly #source: AuthenticatedSocket | Dial;
+  readonly #source: AuthenticatedPeer | Dial;
   readonly #dialing = new AbortController();
   #socket: Socket | undefined;
   #events: LinkEvents | undefined;
@@ -38,7 +31,7 @@ export class TcpLink implements ByteLink {
    */
   #busySinceMs: number | undefined;
 
-  private constructor(clock: Clock, source: AuthenticatedSocket | Dial) {
+  private constructor(clock: Clock, source: AuthenticatedPeer | Dial) {
     this.#clock = clock;
     this.#source = source;
     // Keep a reference to an already open socket, so that it can be closed (`destroy`) even if the link is never
@@ -47,7 +40,7 @@ export class TcpLink implements ByteLink {
   }
 
   /** Wraps an incoming connection. */
-  static accepted(clock: Clock, open: AuthenticatedSocket): TcpLink {
+  static accepted(clock: Clock, open: AuthenticatedPeer): TcpLink {
     return new TcpLink(clock, open);
   }
 
@@ -121,7 +114,7 @@ export class TcpLink implements ByteLink {
     if (this.#clock.monotonicMs() - this.#busySinceMs >= READ_LIMIT_MS) socket.pause();
   }
 
-  #attach({ socket: given, head, node }: AuthenticatedSocket): void {
+  #attach({ socket: given, head, node }: AuthenticatedPeer): void {
     const socket = 'encrypted' in given ? given.resume() : withSharedReadBuffer(given);
     this.#socket = socket;
     this.authenticatedNode = node;

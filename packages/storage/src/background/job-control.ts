@@ -14,9 +14,9 @@ import {
   CONTROL_BUFFER_PAUSE_INDEX,
   decodeJob,
   encodeJob,
-  type JobOutputTableFile,
   type RemoveFilesJob,
 } from '../jobs/job-codec.ts';
+import type { TableFileId } from '../sstable/table-format.ts';
 import { JobRateLimits, type RateLimitedJob } from './job-rate-limits.ts';
 
 export interface JobControlPorts {
@@ -70,7 +70,7 @@ export class BackgroundJobControl {
     return this.#nextTable - 1;
   }
 
-  allocateOutputs(count: number): JobOutputTableFile[] {
+  allocateOutputs(count: number): TableFileId[] {
     return Array.from({ length: count }, () => ({
       number: this.takeNumber(),
       nonceLow: this.#random.uint32(),

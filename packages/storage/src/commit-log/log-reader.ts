@@ -7,6 +7,7 @@
 import { DamageError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
+import { readFileRange } from '../file-access.ts';
 import { readEntries, type EntrySink } from './entry.ts';
 import {
   decodeFileHeader,
@@ -109,15 +110,9 @@ export function frameChecksumCoverageStart(probe: TestInstrumentationProbe): num
 
 /** Reads only a file's header. Throws a `DamageError` if it is invalid, as `LogReader.open` does. */
 export function readFileHeader(disk: Disk, path: string, kind: FileKind): DecodedFileHeader {
-  const file = disk.open(path);
-  try {
-    const bytes = new Uint8Array(FILE_HEADER_BYTES);
-    const header = decodeFileHeader(bytes.subarray(0, file.readNow(bytes, 0, bytes.length, 0)), kind);
-    if (typeof header === 'string') throw new DamageError(path, 0, header);
-    return header;
-  } finally {
-    file.close();
-  }
+  const header = decodeFileHeader(readFileRange(disk, path, 0, FILE_HEADER_BYTES), kind);
+  if (typeof header === 'string') throw new DamageError(path, 0, header);
+  return header;
 }
 
 /** The result of scanning a segment's frames. */

@@ -1,6 +1,7 @@
 /** Lists and classifies the files of a data directory, for inspection. */
-import { DamageError, DiskError } from '@torc/base/errors';
+import { DamageError, DiskError, fallbackOn } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
+import { closeAfter } from '../file-access.ts';
 import { CHECKPOINTS_DIRECTORY } from '../maintenance/checkpoint.ts';
 import { checkpointNumbers, logSegmentNumbers, manifestNumbers, isTemporaryName } from '../commit-log/names.ts';
 import { nameFilesIn, summaryNumbers, tableNumbers } from '../sstable/names.ts';
@@ -60,17 +61,7 @@ export function newestManifest(disk: Disk): number | undefined {
 
 /** Returns `undefined` if the size cannot be read. */
 export function fileSizeOf(disk: Disk, path: string): number | undefined {
-  try {
-    const file = disk.open(path);
-    try {
-      return file.sizeBytes();
-    } finally {
-      file.close();
-    }
-  } catch (error) {
-    if (!(error instanceof DiskError)) throw error;
-    return undefined;
-  }
+  return fallbackOn([DiskError], undefined, () => closeAfter(disk.open(path), (file) => file.sizeBytes()));
 }
 
 export function fileKindOf(path: string): FileKind {

@@ -14,11 +14,7 @@ export interface Finding {
 }
 
 /** The severity, meaning and remedy of one kind of finding. */
-interface Advice {
-  readonly severity: Severity;
-  readonly means: string;
-  readonly next: string;
-}
+type Advice = Pick<Finding, 'severity' | 'means' | 'next'>;
 
 export type FindingKind =
   | 'manifestDamaged'

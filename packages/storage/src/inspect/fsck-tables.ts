@@ -3,6 +3,7 @@ import { sameBytes } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
+import { closeAfter } from '../file-access.ts';
 import { compareKeys } from '../key.ts';
 import type { ManifestContents, ManifestTable } from '../manifest/edit.ts';
 import { tableName } from '../sstable/names.ts';
@@ -58,13 +59,10 @@ export class TablesFsck {
     const path = tableName(number);
     this.checked.tables += 1;
     try {
-      const table = Table.open(this.#disk, path, number, this.#compressor);
-      try {
+      closeAfter(Table.open(this.#disk, path, number, this.#compressor), (table) => {
         if (placed !== undefined) this.#compare(table.meta, placed);
         this.#checkBlocks(table, contents, placed);
-      } finally {
-        table.close();
-      }
+      });
     } catch (error) {
       if (error instanceof DamageError) {
         this.#findings.add('tableClosed', error, errorDetail(error));

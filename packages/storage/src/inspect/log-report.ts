@@ -8,7 +8,7 @@ import { FRAME_TYPE_CLEAN_SHUTDOWN, FRAME_TYPE_ENTRIES } from '../commit-log/fra
 import { LogReader, walkFrames } from '../commit-log/log-reader.ts';
 import { logSegmentFileName } from '../commit-log/names.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
-import { MAX_LOG_FILE_BYTES, errorDetailWithOffset, fileSizeOf } from './files.ts';
+import { errorDetail, MAX_LOG_FILE_BYTES, errorDetailWithOffset, fileSizeOf } from './files.ts';
 import { decodeRecordOrError, toDisplayEntry, type DisplayEntry } from './display-entry.ts';
 
 /**
@@ -88,7 +88,7 @@ function inspect(reader: LogReader, number: number, options: InspectLogOptions):
   const walk = walkFrames(reader, limit, (offset, frame) => {
     frames += 1;
     closed = frame.type === FRAME_TYPE_CLEAN_SHUTDOWN;
-    if (frame.type === FRAME_TYPE_ENTRIES) seen.read(reader, offset, () => reader.deliver(offset, frame, seen));
+    if (frame.type === FRAME_TYPE_ENTRIES) seen.read(offset, () => reader.deliver(offset, frame, seen));
   });
   const { firstBatch, previousBytes } = header;
   const { endBytes, syncedBytes, nextBatch } = walk;
@@ -145,12 +145,12 @@ class SeenEntries implements EntrySink {
   }
 
   /** Runs `deliver`, and records a parse failure as a malformed entry. */
-  read(reader: LogReader, offset: number, deliver: () => void): void {
+  read(offset: number, deliver: () => void): void {
     try {
       deliver();
     } catch (error) {
       if (!(error instanceof DamageError)) throw error;
-      this.#note(offset, error.message.slice(new DamageError(reader.path, offset, '').message.length));
+      this.#note(offset, errorDetail(error));
     }
   }
 

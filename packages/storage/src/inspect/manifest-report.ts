@@ -60,12 +60,7 @@ function replay({ path, entries }: ManifestReadResult): Pick<ManifestReport, 'co
 
 /** Groups the tables into runs by rank: newest run first, and each run in key order. */
 export function sortedRunsOf(contents: ManifestContents | undefined): SortedRunReport[] {
-  const byRank = new Map<number, ManifestTable[]>();
-  for (const placed of contents?.tables.values() ?? []) {
-    const run = byRank.get(placed.rank);
-    if (run === undefined) byRank.set(placed.rank, [placed]);
-    else run.push(placed);
-  }
+  const byRank = Map.groupBy(contents?.tables.values() ?? [], ({ rank }) => rank);
   return [...byRank]
     .sort(([a], [b]) => b - a)
     .map(([rank, tables]) => ({ rank, tables: tables.sort((a, b) => compareKeys(a.meta.firstKey, b.meta.firstKey)) }));

@@ -8,7 +8,8 @@ import { cursorOverSortedRun } from '../read/snapshot.ts';
 import { readBlockSync } from '../sstable/block-io.ts';
 import type { BlockHandle, TableIdentity, BlockSource } from '../sstable/block-source.ts';
 import type { VersionSet } from '../version/version-set.ts';
-import { type DryRunPorts, withDryRunRecovery } from './dry-run-recovery.ts';
+import { withDryRunRecovery } from './dry-run-recovery.ts';
+import type { InspectPorts } from './inspect-ports.ts';
 
 const KEPT_BLOCK_BYTES: number = 32 * 1024 * 1024;
 
@@ -20,7 +21,7 @@ export interface OfflineRecordReader {
 }
 
 /** Throws the error that startup would throw. The records are valid until `work` returns. */
-export function withOfflineRecordReader<T>(ports: DryRunPorts, work: (records: OfflineRecordReader) => T): T {
+export function withOfflineRecordReader<T>(ports: InspectPorts, work: (records: OfflineRecordReader) => T): T {
   return withDryRunRecovery(ports, DEFAULT_ENGINE_OPTIONS, ({ memtables, file }, versionSet) => {
     const { memtable } = memtables.active;
     const blocks = new RecentBlocks(versionSet, ports.compressor);

@@ -5,7 +5,7 @@
  * keys must ascend and match the index, and the records must decode. A Bloom filter must have no false negatives.
  * Damage is recorded, and the check continues with the next block.
  */
-import { compareBytes, dataViewOf } from '@torc/base/bytes';
+import { compareBytes, dataViewOf, sameBytes } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import { isValidFilter, filterMayContain } from '../filter/bloom.ts';
@@ -78,8 +78,9 @@ export class TableIntegrityCheck {
     const wrong = Object.entries(found)
       .filter(([name, value]) => meta[name as keyof TableMeta] !== value)
       .map(([name, value]) => `${name}: recorded as ${String(meta[name as keyof TableMeta])}, but is ${String(value)}`);
-    if (!sameKey(this.#firstKey, meta.firstKey)) wrong.push('firstKey: does not match the first entry');
-    if (!sameKey(this.#lastKey, meta.lastKey)) wrong.push('lastKey: does not match the last entry');
+    if (this.#firstKey === undefined || !sameBytes(this.#firstKey, meta.firstKey))
+      wrong.push('firstKey: does not match the first entry');
+    if (!sameBytes(this.#lastKey, meta.lastKey)) wrong.push('lastKey: does not match the last entry');
     if (this.#strayAt >= 0) wrong.push(`bytes starting at offset ${this.#strayAt} belong to no block`);
     return wrong;
   }
@@ -165,8 +166,4 @@ export function describeDamage({ offset, type, range }: TableBlock, error: Damag
 function isIn({ from, to }: KeyRange, key: Uint8Array, end: number): boolean {
   if (compareBytes(key, 0, end, from, 0, from.length) < 0) return false;
   return to === undefined || compareBytes(key, 0, end, to, 0, to.length) < 0;
-}
-
-function sameKey(a: Uint8Array | undefined, b: Uint8Array): boolean {
-  return a !== undefined && compareBytes(a, 0, a.length, b, 0, b.length) === 0;
 }

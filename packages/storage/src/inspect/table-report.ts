@@ -1,5 +1,6 @@
 /** Inspects one table offline. Reports its properties, its compression, and the quality of its Bloom filters. */
 import { DamageError, DiskError } from '@torc/base/errors';
+import { closeAfter } from '../file-access.ts';
 import { readBlockSync } from '../sstable/block-io.ts';
 import { tableName } from '../sstable/names.ts';
 import { listTableBlocks, type TableBlock } from '../sstable/table-blocks.ts';
@@ -64,11 +65,7 @@ export function inspectTable(
   const path = tableName(number);
   try {
     const table = Table.open(ports.disk, path, number, ports.compressor);
-    try {
-      return new TableInspection(ports, table, options).report(hashKeys);
-    } finally {
-      table.close();
-    }
+    return closeAfter(table, () => new TableInspection(ports, table, options).report(hashKeys));
   } catch (error) {
     if (!(error instanceof DamageError || error instanceof DiskError)) throw error;
     return { path, number, problem: errorDetailWithOffset(error), damaged: [], entries: [] };

@@ -10,17 +10,11 @@ import { SortedRunCursor } from '../read/sorted-run-cursor.ts';
 import { removeIfPossible } from '../remove-files.ts';
 import { tableName } from '../sstable/names.ts';
 import { TableCursor } from '../sstable/table-cursor.ts';
+import type { TableFileId } from '../sstable/table-format.ts';
 import { hasLargeBlocks } from '../sstable/table-meta.ts';
 import { TableWriter } from '../sstable/table-writer.ts';
 import { Table } from '../sstable/table.ts';
-import {
-  type CompactJob,
-  type CompactResult,
-  decodeJob,
-  encodeJob,
-  type JobInputTable,
-  type JobOutputTableFile,
-} from './job-codec.ts';
+import { type CompactJob, type CompactResult, decodeJob, encodeJob, type JobInputTable } from './job-codec.ts';
 import { JobThrottle } from './job-throttle.ts';
 import { type TableJobResources, jobResourcesWithGlobalKeyFilter, type WorkerResources } from './job-resources.ts';
 import { LargeBlockCursor } from './large-block-cursor.ts';
@@ -137,7 +131,7 @@ function requireRoom({ disk }: WorkerResources, { keepFreeBytes }: CompactJob): 
 function begin(ports: TableJobResources, job: CompactJob, used: number[]): TableWriter {
   // `job.outputs` always has an unused element, because the engine reserves as many output files as the compaction
   // could possibly need (`maxOutputs`).
-  const file = job.outputs[used.length] as JobOutputTableFile;
+  const file = job.outputs[used.length] as TableFileId;
   used.push(file.number);
   return new TableWriter(ports, { ...file, path: temporaryTableName(file.number) }, job.settings);
 }

@@ -8,11 +8,12 @@ import { isLargeChunk } from '../memtable/chunk-pool.ts';
 import { ENTRY_HEADER_BYTES, entryKeyBytes, entryRecordBytes } from '../memtable/entry-layout.ts';
 import { MultiTableMergeOutput } from '../compaction/merge-tables.ts';
 import type { KeyRange } from '../key.ts';
+import type { TableFileId } from '../sstable/table-format.ts';
 import { isKeyInRanges } from '../version/version.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { TableWriter } from '../sstable/table-writer.ts';
 import { jobResourcesWithGlobalKeyFilter, type TableJobResources, type WorkerResources } from './job-resources.ts';
-import { decodeJob, encodeJob, type FlushJob, type FlushResult, type JobOutputTableFile } from './job-codec.ts';
+import { decodeJob, encodeJob, type FlushJob, type FlushResult } from './job-codec.ts';
 import { removeIfPossible } from '../remove-files.ts';
 import { JobThrottle } from './job-throttle.ts';
 import { sortedEntryRefs } from './sorted-entries.ts';
@@ -51,7 +52,7 @@ async function write(
 ): Promise<readonly TableMeta[]> {
   const used: number[] = [];
   const output = new MultiTableMergeOutput(() => {
-    const file = job.outputs[used.length] as JobOutputTableFile;
+    const file = job.outputs[used.length] as TableFileId;
     used.push(file.number);
     return new TableWriter(ports, { ...file, path: temporaryTableName(file.number) }, job.settings);
   }, job.targetBytes ?? Number.POSITIVE_INFINITY);

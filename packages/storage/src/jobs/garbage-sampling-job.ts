@@ -20,10 +20,7 @@ import { JobThrottle } from './job-throttle.ts';
 import type { JobPorts } from './job-resources.ts';
 import { SupersededKeyChecker } from './superseded-key-checker.ts';
 
-interface Entry {
-  readonly key: Uint8Array;
-  readonly recordBytes: number;
-}
+type Entry = GarbageSamplingResult['current'][number];
 
 export async function garbageSamplingJob(
   ports: JobPorts,

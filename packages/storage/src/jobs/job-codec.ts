@@ -7,6 +7,7 @@ import { decodeHex } from '@torc/base/hex';
 import type { DamagedBlock } from '../inspect/table-check.ts';
 import type { KeyHashSeed } from '../key-hash.ts';
 import type { KeyRange } from '../key.ts';
+import type { TableFileId } from '../sstable/table-format.ts';
 import type { TableMeta, TableSettings } from '../sstable/table-meta.ts';
 import type { LiveTable } from '../version/version.ts';
 
@@ -38,14 +39,8 @@ export const CONTROL_BUFFER_SCRUB_RATE_INDEX = 3;
 /** Index of the word that holds the flush rate limit, in bytes per second. 0 means no limit. */
 export const CONTROL_BUFFER_FLUSH_RATE_INDEX = 4;
 
-export interface JobOutputTableFile {
-  readonly number: number;
-  readonly nonceLow: number;
-  readonly nonceHigh: number;
-}
-
 export interface FlushJob {
-  readonly outputs: readonly JobOutputTableFile[];
+  readonly outputs: readonly TableFileId[];
   /** Target size of each table. If absent, a single table is written. */
   readonly targetBytes?: number;
   readonly settings: TableSettings;
@@ -69,7 +64,7 @@ export interface CompactJob {
   readonly horizon: number;
   readonly wallMs: number;
   readonly databaseHorizons?: Readonly<Record<number, number>> | undefined;
-  readonly outputs: readonly JobOutputTableFile[];
+  readonly outputs: readonly TableFileId[];
   readonly targetBytes: number;
   /** The job fails if free disk space drops below this. */
   readonly keepFreeBytes: number;

@@ -12,12 +12,13 @@ import { formatVersionOfRecord } from '../directory-format.ts';
 import type { KeyRange } from '../key.ts';
 import { MergeCursor } from '../read/merge-cursor.ts';
 import { removeIfPossible } from '../remove-files.ts';
+import type { TableFileId } from '../sstable/table-format.ts';
 import type { TableMeta, TableSettings } from '../sstable/table-meta.ts';
 import { TableWriter } from '../sstable/table-writer.ts';
 import { REMOTE_TABLE_PATH_FOR_ERRORS, TransferredSortedRunCursor } from './transferred-sorted-run-cursor.ts';
 import { areAllBlocksUncompressed, decodeTransferSlice, type TransferSliceMessage } from './transfer-slice.ts';
 import { isKeyInRanges } from '../version/version.ts';
-import { decodeJob, encodeJob, type JobOutputTableFile } from './job-codec.ts';
+import { decodeJob, encodeJob } from './job-codec.ts';
 import { publishTables, temporaryTableName } from './publish-table.ts';
 import type { TableJobResources } from './job-resources.ts';
 
@@ -44,7 +45,7 @@ export interface ReceiveRangeJob {
   readonly sharedBytes: number;
   readonly range: KeyRange;
   /** The file to create if this job has to start a new table. */
-  readonly output: JobOutputTableFile;
+  readonly output: TableFileId;
   readonly targetBytes: number;
   /** The job fails if free disk space is below this. */
   readonly keepFreeBytes: number;

@@ -1,6 +1,7 @@
 /** The worker job that returns a table's summary. If the summary's file is missing or damaged, the job rebuilds it. */
 import { DiskError } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
+import { writeNewFile } from '../file-access.ts';
 import { removeIfPossible } from '../remove-files.ts';
 import { summaryName, tableName } from '../sstable/names.ts';
 import { TableSummary, TableSummaryBuilder } from '../sstable/table-summary.ts';
@@ -44,13 +45,7 @@ export async function summaryJob(
 function writeIfPossible(disk: Disk, path: string, bytes: Uint8Array): void {
   removeIfPossible(disk, [path]);
   try {
-    const file = disk.create(path);
-    try {
-      for (let at = 0; at < bytes.length;) at += file.writeNow(bytes, at, bytes.length - at, at);
-      file.syncNow();
-    } finally {
-      file.close();
-    }
+    writeNewFile(disk, path, bytes);
   } catch (error) {
     if (!(error instanceof DiskError)) throw error;
     removeIfPossible(disk, [path]);

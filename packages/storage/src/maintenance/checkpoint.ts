@@ -23,6 +23,7 @@ import {
   manifestNumbers,
 } from '../commit-log/names.ts';
 import { StartupDamagePolicy } from '../commit-log/salvage.ts';
+import { readFileRange, writeNewFile } from '../file-access.ts';
 import { withShutdownMarker } from '../manifest/contents.ts';
 import { type Manifest, writeSnapshotManifest } from '../manifest/manifest.ts';
 import { recoverManifest } from '../manifest/manifest-recovery.ts';
@@ -98,12 +99,7 @@ export function isCheckpoint(ports: LogFilePorts): boolean {
 function writeLastSegment(disk: Disk, segment: number, to: string): CleanShutdownMarker {
   const { seed, firstBatch } = readFileHeader(disk, logSegmentFileName(segment), 'log');
   const bytes = new Uint8Array(FILE_HEADER_BYTES + FRAME_HEADER_BYTES);
-  const from = disk.open(logSegmentFileName(segment));
-  try {
-    from.readNow(bytes, 0, FILE_HEADER_BYTES, 0);
-  } finally {
-    from.close();
-  }
+  bytes.set(readFileRange(disk, logSegmentFileName(segment), 0, FILE_HEADER_BYTES));
   const fields = {
     type: FRAME_TYPE_CLEAN_SHUTDOWN,
     batch: firstBatch,
@@ -112,13 +108,7 @@ function writeLastSegment(disk: Disk, segment: number, to: string): CleanShutdow
     synced: FILE_HEADER_BYTES,
   };
   sealFrame(bytes, FILE_HEADER_BYTES, fields, seed);
-  const file = disk.create(to);
-  try {
-    for (let at = 0; at < bytes.length;) at += file.writeNow(bytes, at, bytes.length - at, at);
-    file.syncNow();
-  } finally {
-    file.close();
-  }
+  writeNewFile(disk, to, bytes);
   return { segment, endBytes: bytes.length, nextBatch: firstBatch, checksum: readU32(bytes, FILE_HEADER_BYTES) };
 }
 

@@ -8,6 +8,7 @@ import type { Disk } from '@torc/base/ports/disk';
 import { FILE_HEADER_BYTES, FRAME_HEADER_BYTES } from '../commit-log/frame.ts';
 import { readFileHeader } from '../commit-log/log-reader.ts';
 import { checkpointNumbers, logSegmentFileName, logSegmentNumbers, manifestNumbers } from '../commit-log/names.ts';
+import { readFileRange } from '../file-access.ts';
 import { tableNumbers } from '../sstable/names.ts';
 
 /**
@@ -43,12 +44,5 @@ function versionOf(disk: Disk, path: string): number {
 
 /** Whether the segment contains a frame. Even a torn frame is never all zeros. */
 function hasFrames(disk: Disk, path: string): boolean {
-  const file = disk.open(path);
-  try {
-    const bytes = new Uint8Array(FRAME_HEADER_BYTES);
-    const read = file.readNow(bytes, 0, bytes.length, FILE_HEADER_BYTES);
-    return bytes.subarray(0, read).some((byte) => byte !== 0);
-  } finally {
-    file.close();
-  }
+  return readFileRange(disk, path, FILE_HEADER_BYTES, FRAME_HEADER_BYTES).some((byte) => byte !== 0);
 }

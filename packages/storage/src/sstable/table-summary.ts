@@ -10,9 +10,10 @@
  */
 import { asciiBytes, equalBytes, readU32, readU53, writeU32, writeU53 } from '@torc/base/bytes';
 import { crc32c } from '@torc/base/crc32c';
-import { DamageError, DiskError } from '@torc/base/errors';
+import { DamageError, DiskError, fallbackOn } from '@torc/base/errors';
 import type { Compressor } from '@torc/base/ports/compressor';
 import type { Disk } from '@torc/base/ports/disk';
+import { readFileRange } from '../file-access.ts';
 import { filterMayContain, isValidFilter } from '../filter/bloom.ts';
 import { KEY_PREFIX_BYTES } from '../key.ts';
 import { readBlockSync } from './block-io.ts';
@@ -62,18 +63,11 @@ export class TableSummary {
 
   /** Returns `undefined` if the file is missing, unreadable or damaged, or belongs to another table. */
   static read(disk: Disk, table: Table): TableSummary | undefined {
-    const bytes = new Uint8Array(summaryBytesOf(table));
-    try {
-      const file = disk.open(summaryName(table.number));
-      try {
-        if (file.readNow(bytes, 0, bytes.length, 0) !== bytes.length) return undefined;
-      } finally {
-        file.close();
-      }
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-      return undefined;
-    }
+    const sizeBytes = summaryBytesOf(table);
+    const bytes = fallbackOn([DiskError], undefined, () =>
+      readFileRange(disk, summaryName(table.number), 0, sizeBytes),
+    );
+    if (bytes?.length !== sizeBytes) return undefined;
     const end = bytes.length - CHECKSUM_BYTES;
     const isIntact = readU32(bytes, end) === crc32c(bytes, 0, end, table.seed);
     return isIntact && equalBytes(bytes, 0, MAGIC.length, MAGIC, 0, MAGIC.length) ? new TableSummary(bytes) : undefined;

@@ -17,12 +17,12 @@ import { adjustKeyCounts } from '../compaction/key-count-changes.ts';
 import { CURSOR_AT_ENTRY, type BlockRequest, CURSOR_NEEDS_DISK_READ } from '../cursor.ts';
 import type { Engine } from '../engine.ts';
 import type { GlobalKeyFilter } from '../filter/global-key-filter.ts';
-import type { JobOutputTableFile } from '../jobs/job-codec.ts';
 import { encodeReceiveRangeJob, type ReceiveRangeJob, type ReceiveRangeResult } from '../jobs/receive-range-job.ts';
 import { isFeedBucket, isFlushMarkBucket, readBucketFromKeyPrefix, type KeyRange } from '../key.ts';
 import type { ManifestTable } from '../manifest/edit.ts';
 import { cursorOverCurrentData } from '../read/snapshot.ts';
 import { tableName } from '../sstable/names.ts';
+import type { TableFileId } from '../sstable/table-format.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { overlapsKeyInterval } from '../version/key-ranges.ts';
 
@@ -54,7 +54,7 @@ export class RangeImport {
   readonly #range: KeyRange;
   readonly #keyFilter: GlobalKeyFilter;
   readonly #id: number;
-  #output: JobOutputTableFile;
+  #output: TableFileId;
   #step: ReceiveRangeJob['step'] = 'first';
   /** The finished tables that have not been added to the manifest yet. */
   #metas: readonly TableMeta[] | undefined;
@@ -192,8 +192,8 @@ export class RangeImport {
     return control.runEncoded('receive', encodeReceiveRangeJob(job, NO_SLICE), [this.#keyFilter.buffer, room]);
   }
 
-  #nextOutput(): JobOutputTableFile {
-    return this.#engine.parts.control.allocateOutputs(1)[0] as JobOutputTableFile;
+  #nextOutput(): TableFileId {
+    return this.#engine.parts.control.allocateOutputs(1)[0] as TableFileId;
   }
 }
 

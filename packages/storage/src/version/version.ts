@@ -24,13 +24,7 @@ export interface SortedRun {
 
 /** Groups tables into runs by rank, newest first. Rank 0 is the bottom run. */
 export function groupIntoRuns(tables: readonly LiveTable[]): SortedRun[] {
-  const byRank = new Map<number, LiveTable[]>();
-  for (const live of tables) {
-    const run = byRank.get(live.placed.rank);
-    if (run === undefined) byRank.set(live.placed.rank, [live]);
-    else run.push(live);
-  }
-  return [...byRank]
+  return [...Map.groupBy(tables, ({ placed }) => placed.rank)]
     .sort(([a], [b]) => b - a)
     .map(([rank, run]) => ({
       rank,
