@@ -44,3 +44,8 @@ export function byteProgressText(doneBytes: number, totalBytes: number): string 
   const share = totalBytes === 0 ? 100 : Math.min(100, (doneBytes / totalBytes) * 100);
   return `${share.toFixed(0)} %  ${sizeText(doneBytes)} of ${sizeText(totalBytes)}`;
 }
+
+/** Returns a line for each text, which begins with a highlighted label. */
+export function labelledLines(label: 'note' | 'warning' | 'problem', texts: readonly string[]): string {
+  return texts.map((text) => `${colourText('yellow', `${label}:`)} ${text}\n`).join('');
+}

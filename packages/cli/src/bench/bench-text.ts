@@ -1,6 +1,6 @@
 /** Formats the results of `torc bench` as text or JSON. */
 import { countWithNounText, numericCell, renderTable, type TableRow } from '../table.ts';
-import { colourText } from '../terminal.ts';
+import { colourText, labelledLines } from '../terminal.ts';
 import { PERCENTILES, type BenchStatistics, type LatencyHistogram } from './bench-statistics.ts';
 
 export interface BenchResult {
@@ -54,7 +54,7 @@ export function benchText({ figures, seconds, neverBegun, rate, busy, isStopped,
     renderTable(rows),
     all.count === 0 ? '' : `\n${histogramText(all)}`,
     remarks.length === 0 ? '' : '\n',
-    ...remarks.map((text) => `${colourText('yellow', 'note:')} ${text}\n`),
+    labelledLines('note', remarks),
     verifies ? `\n${verdictText(figures)}\n` : '',
   ].join('');
 }

@@ -2,7 +2,7 @@
 import { domainOutages, majorityRiskWarnings } from '@torc/server/health/failure-domains';
 import type { ChangePlanWithDuration, ReplicationStatus } from '@torc/server/status';
 import { countWithNounText } from '../table.ts';
-import { colourText } from '../terminal.ts';
+import { labelledLines } from '../terminal.ts';
 import { changeStateText } from './change-text.ts';
 
 export function replicationStatusText(status: ReplicationStatus): string {
@@ -13,15 +13,9 @@ export function replicationStatusText(status: ReplicationStatus): string {
     ({ name, members }) => `${name} is unreachable from this node (${members.join(', ')}): see torc status`,
   );
   const risks = majorityRiskWarnings(failureDomains);
-  const lines = [
-    `Replication factor: ${factor}. Each key has ${count}.`,
-    ...toleranceLines(status),
-    ...(change === null ? warnings : [changeStateText(change)]).map(
-      (text) => `${colourText('yellow', 'note:')} ${text}`,
-    ),
-    ...[...outages, ...risks].map((text) => `${colourText('yellow', 'warning:')} ${text}`),
-  ];
-  return `${lines.join('\n')}\n`;
+  const lines = [`Replication factor: ${factor}. Each key has ${count}.`, ...toleranceLines(status)];
+  const notes = labelledLines('note', change === null ? warnings : [changeStateText(change)]);
+  return `${lines.join('\n')}\n${notes}${labelledLines('warning', [...outages, ...risks])}`;
 }
 
 export function replicationPlanLines({ replication, isFullyReplicated }: ChangePlanWithDuration): string[] {

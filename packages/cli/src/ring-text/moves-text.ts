@@ -1,7 +1,7 @@
 /** Notes for `torc status` and `torc ring` on replicas that are being moved or are temporarily held by other nodes. */
 import type { ReportedRingStatus } from '@torc/server/health/cluster-view';
 import { countWithNounText } from '../table.ts';
-import { colourText } from '../terminal.ts';
+import { labelledLines } from '../terminal.ts';
 
 /**
  * Returns one line for each member whose replicas are temporarily held by other nodes, and one for the moves in
@@ -16,5 +16,5 @@ export function replicaMovesText({ members, moves }: Pick<ReportedRingStatus, 'm
     return `other nodes temporarily hold ${countWithNounText(count, 'replica')} of ${name}: ${until}`;
   });
   const underWay = moves.underWay > 0 ? [`${countWithNounText(moves.underWay, 'replica')} being moved`] : [];
-  return [...displaced, ...underWay].map((text) => `${colourText('yellow', 'note:')} ${text}\n`).join('');
+  return labelledLines('note', [...displaced, ...underWay]);
 }

@@ -5,7 +5,7 @@
 import { UNSHARDED_PLACEMENT_CLASS } from '@torc/server/status';
 import type { ReportedRingStatus } from '@torc/server/health/cluster-view';
 import { numericCell, renderTable } from '../table.ts';
-import { colourText } from '../terminal.ts';
+import { labelledLines } from '../terminal.ts';
 import { replicaMovesText } from './moves-text.ts';
 import { legendLettersByMemberId, drawRing } from './ring-picture.ts';
 
@@ -54,7 +54,7 @@ export function ringText(ring: ReportedRingStatus): string {
     'Letters show the leader of each partition, clockwise from the top. Lower case: node down. Dot: no known leader.\n\n',
     renderTable(rows),
     `\nLEADS: partitions that the node leads. BALANCE: replicas held, as a percentage of its fair share by weight.\n`,
-    ...warnings.map((text) => `${colourText('yellow', 'note:')} ${text}\n`),
+    labelledLines('note', warnings),
     replicaMovesText(ring),
   ].join('');
 }

@@ -17,10 +17,15 @@ import {
   backlogText,
 } from '@torc/server/health/replication-backlog';
 import { ringProblems, ringWarnings, standaloneProblems, standaloneWarnings } from '@torc/server/health/problems';
-import { type ClusterView, partitionCountsOf, type ReportedRingStatus } from '@torc/server/health/cluster-view';
+import {
+  type ClusterView,
+  partitionCountsOf,
+  type ReportedRingStatus,
+  statusesOf,
+} from '@torc/server/health/cluster-view';
 import { changeStateText, utcTimeText } from '../membership-changes/change-text.ts';
 import { countWithNounText, numericCell, renderTable, sizeCell, sizeText } from '../table.ts';
-import { colourText } from '../terminal.ts';
+import { colourText, labelledLines } from '../terminal.ts';
 import { replicaMovesText } from './moves-text.ts';
 
 export function statusText(view: ClusterView): string {
@@ -68,22 +73,19 @@ export function standaloneStatusText(status: NodeStatus): string {
 }
 
 function spaceLine(answers: ClusterView['answers']): string {
-  const summary = spaceSummaryText(
-    [...answers.values()].flatMap((one) => (one instanceof AskError ? [] : [one.space])),
-  );
+  const summary = spaceSummaryText(statusesOf({ answers }).map(([, { space }]) => space));
   return summary === '' ? '' : `disk space${answers.size > 1 ? ' of all members' : ''}: ${summary}\n`;
 }
 
 /** Omits the nodes whose disks are full or nearly so, because a problem or warning has the same advice. */
 function spaceNotes(answers: ClusterView['answers']): string {
-  return [...answers]
-    .flatMap(([node, one]) =>
-      one instanceof AskError || one.engine.isDiskFull || diskSpaceWarnings(node, one).length > 0
-        ? []
-        : lastingSpaceNotes(node, one),
-    )
-    .map((note) => `${colourText('yellow', 'note:')} ${note}\n`)
-    .join('');
+  const unwarned = statusesOf({ answers }).filter(
+    ([node, one]) => !one.engine.isDiskFull && diskSpaceWarnings(node, one).length === 0,
+  );
+  return labelledLines(
+    'note',
+    unwarned.flatMap(([node, one]) => lastingSpaceNotes(node, one)),
+  );
 }
 
 function lagText(node: string, view: ClusterView): string | undefined {
@@ -117,13 +119,12 @@ function crossSlotLines(view: ClusterView): string {
 function changeNotes(view: ClusterView): string {
   const asked = view.answers.get(view.ring.node);
   const changes = asked instanceof AskError ? [] : (asked?.changes ?? []);
-  return changes.map((change) => `${colourText('yellow', 'note:')} ${changeStateText(change)}\n`).join('');
+  return labelledLines('note', changes.map(changeStateText));
 }
 
 function placementNotes(view: ClusterView): string {
-  return [...unshardedDatabaseWarnings(view), ...singleMachineNotes(view), ...rebalanceNotes(view.ring)]
-    .map((note) => `${colourText('yellow', 'note:')} ${note}\n`)
-    .join('');
+  const notes = [...unshardedDatabaseWarnings(view), ...singleMachineNotes(view), ...rebalanceNotes(view.ring)];
+  return labelledLines('note', notes);
 }
 
 function rebalanceNotes({ moves }: ReportedRingStatus): string[] {
@@ -160,9 +161,6 @@ function stateOf(
 }
 
 function verdict(problems: readonly string[], warnings: readonly string[]): string {
-  const lines = [
-    ...warnings.map((warning) => `${colourText('yellow', 'warning:')} ${warning}\n`),
-    ...problems.map((problem) => `${colourText('yellow', 'problem:')} ${problem}\n`),
-  ];
-  return lines.length === 0 ? `${colourText('green', 'all is well')}\n` : lines.join('');
+  const lines = labelledLines('warning', warnings) + labelledLines('problem', problems);
+  return lines || `${colourText('green', 'all is well')}\n`;
 }

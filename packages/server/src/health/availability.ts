@@ -2,14 +2,13 @@
 import { countWithNounText, durationText, listText } from '@torc/base/quantity-text';
 import type { UnmetLevel } from '@torc/control/status/level-status';
 import { AskError } from '../net/ask-server.ts';
+import { databaseListText } from '../settings/database-list.ts';
 import type { NodeStatus } from '../status.ts';
-import type { ClusterView } from './cluster-view.ts';
+import { type ClusterView, statusesOf } from './cluster-view.ts';
 
 /** Returns one problem for each default level that some member cannot meet. */
-export function unmetLevelProblems({ answers }: ClusterView): string[] {
-  const reports = [...answers].flatMap(([node, answer]) =>
-    answer instanceof AskError || answer.ring === undefined ? [] : [{ node, all: answer.ring.unmetLevels }],
-  );
+export function unmetLevelProblems(view: ClusterView): string[] {
+  const reports = statusesOf(view).flatMap(([node, { ring }]) => (ring ? [{ node, all: ring.unmetLevels }] : []));
   const found = reports.flatMap(({ node, all }) => all.map((unmet) => ({ node, unmet })));
   return [...Map.groupBy(found, ({ unmet }) => JSON.stringify(unmet)).values()].flatMap((alike) => {
     const through = alike.length === reports.length ? '' : ` through ${listText(alike.map(({ node }) => node))}`;
@@ -91,10 +90,6 @@ function unmetLevelText(
 
 /** For example `databases 0-3, 7`. */
 function databasesText(databases: readonly number[]): string {
-  const sorted = databases.toSorted((a, b) => a - b);
-  const lasts = sorted.filter((db) => !sorted.includes(db + 1));
-  const ranges = sorted
-    .filter((db) => !sorted.includes(db - 1))
-    .map((first, at) => (first === lasts[at] ? String(first) : `${first}-${lasts[at]}`));
-  return `${databases.length === 1 ? 'database' : 'databases'} ${ranges.join(', ')}`;
+  const list = databaseListText(databases.toSorted((a, b) => a - b)).replaceAll(',', ', ');
+  return `${databases.length === 1 ? 'database' : 'databases'} ${list}`;
 }

@@ -1,7 +1,6 @@
 /** Reports the links between members that fail although both members run. */
 import { listText } from '@torc/base/quantity-text';
-import { AskError } from '../net/ask-server.ts';
-import type { ClusterView, ReportedRingStatus } from './cluster-view.ts';
+import { type ClusterView, ringsOf } from './cluster-view.ts';
 import { refuseEachOther } from './refused-releases.ts';
 
 const REMEDY = 'check the network and the firewalls between them';
@@ -40,8 +39,4 @@ function relayedPairsOf(view: ClusterView): RelayedPair[] {
     }
   }
   return [...pairs.values()];
-}
-
-function ringsOf({ answers }: ClusterView): ReportedRingStatus[] {
-  return [...answers.values()].flatMap((answer) => (answer instanceof AskError ? [] : (answer.ring ?? [])));
 }

@@ -31,9 +31,7 @@ export function partitionCountsOf({ classes }: ReportedRingStatus): {
 
 /** Merges the leaders reported by all members. A member's report that it leads a partition itself takes precedence. */
 export function mergePartitionLeaderReports({ ring, answers }: ClusterView): ReportedRingStatus {
-  const statuses = [...answers.values()].flatMap((answer) =>
-    answer instanceof AskError || answer.ring === undefined ? [] : [answer.ring],
-  );
+  const statuses = ringsOf({ answers });
   const classes = ring.classes.map((placed, at) => {
     const leaders = placed.leaders.map((known, partition) => {
       const said = statuses.map(({ actor, classes: theirs }) => ({
@@ -46,4 +44,14 @@ export function mergePartitionLeaderReports({ ring, answers }: ClusterView): Rep
     return { ...placed, leaders };
   });
   return { ...ring, classes };
+}
+
+/** Returns the name and status of each member that answered. */
+export function statusesOf({ answers }: Pick<ClusterView, 'answers'>): [node: string, status: NodeStatus][] {
+  return [...answers].flatMap(([node, answer]) => (answer instanceof AskError ? [] : [[node, answer]]));
+}
+
+/** Returns the ring as reported by each member that answered. */
+export function ringsOf(view: Pick<ClusterView, 'answers'>): ReportedRingStatus[] {
+  return statusesOf(view).flatMap(([, { ring }]) => ring ?? []);
 }

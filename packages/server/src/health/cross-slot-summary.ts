@@ -1,9 +1,8 @@
 /** Sums up the members' reports on commands across slots, and describes keys in doubt with their remedy. */
 import { countWithNounText, durationText } from '@torc/base/quantity-text';
 import type { CrossSlotStatus, OldestIntent } from '@torc/control/status/cross-slot-status';
-import { AskError } from '../net/ask-server.ts';
 import type { NodeStatus } from '../status.ts';
-import type { ClusterView } from './cluster-view.ts';
+import { type ClusterView, statusesOf } from './cluster-view.ts';
 
 export interface CrossSlotSummary extends CrossSlotStatus {
   /** `node` is the member that holds the intent. */
@@ -11,11 +10,10 @@ export interface CrossSlotSummary extends CrossSlotStatus {
 }
 
 /** Returns `undefined` if no member has anything to report. */
-export function crossSlotSummaryOf({ answers }: ClusterView): CrossSlotSummary | undefined {
-  const reports = [...answers].flatMap(([node, answer]) => {
-    const status = answer instanceof AskError ? undefined : answer.ring?.crossSlot;
-    return status === undefined ? [] : [{ node, ...status }];
-  });
+export function crossSlotSummaryOf(view: ClusterView): CrossSlotSummary | undefined {
+  const reports = statusesOf(view).flatMap(([node, { ring }]) =>
+    ring?.crossSlot ? [{ node, ...ring.crossSlot }] : [],
+  );
   if (reports.length === 0) return undefined;
   // Rates have one decimal place, which the rounding restores.
   const sum = (read: (status: CrossSlotStatus) => number): number =>

@@ -1,9 +1,8 @@
 /** Describes problems with the layout of databases, each with its remedy. */
 import { sizeText } from '@torc/base/quantity-text';
 import { databaseListText } from '../settings/database-list.ts';
-import { AskError } from '../net/ask-server.ts';
 import { type NodeStatus, UNSHARDED_PLACEMENT_CLASS } from '../status.ts';
-import type { ClusterView } from './cluster-view.ts';
+import { type ClusterView, statusesOf } from './cluster-view.ts';
 
 /** An unsharded database limits the ring if it has more than this share of the data or of the key accesses. */
 const LIMITING_SHARE = 0.5;
@@ -18,8 +17,8 @@ const RECENT_ERROR_MS = 60_000;
  * Reports commands that were refused across slots. They are not among the ring's problems, because scripts wait for
  * those to end, for example between the restarts of an upgrade.
  */
-export function crossSlotWarnings({ answers }: ClusterView): string[] {
-  const errors = [...answers.values()].flatMap((one) => (one instanceof AskError ? [] : (one.crossSlotError ?? [])));
+export function crossSlotWarnings(view: ClusterView): string[] {
+  const errors = statusesOf(view).flatMap(([, { crossSlotError }]) => crossSlotError ?? []);
   const commands = new Set(errors.filter(({ ageMs }) => ageMs < RECENT_ERROR_MS).map(({ command }) => command));
   if (commands.size === 0) return [];
   return [
@@ -53,7 +52,7 @@ export function databaseSizeProblems(node: string, { ring }: NodeStatus): string
 export function unshardedDatabaseWarnings({ ring, answers }: ClusterView): string[] {
   const replicaCount = ring.classes.find(({ name }) => name === UNSHARDED_PLACEMENT_CLASS)?.copies ?? Infinity;
   if (ring.members.length <= replicaCount) return [];
-  const statuses = [...answers.values()].flatMap((answer) => (answer instanceof AskError ? [] : [answer]));
+  const statuses = statusesOf({ answers }).map(([, status]) => status);
   const stored = statuses.flatMap((status) => status.ring?.databases.unsharded ?? []);
   const accesses = statuses.flatMap((status) => status.ring?.databases.accesses ?? []);
   const allBytes = sum(statuses.map(({ engine }) => engine.tableBytes));

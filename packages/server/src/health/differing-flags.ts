@@ -1,14 +1,11 @@
 /** Finds flags that give clients other guarantees or limits, depending on the member that serves them. */
 import { listText } from '@torc/base/quantity-text';
-import { AskError } from '../net/ask-server.ts';
-import type { ClusterView } from './cluster-view.ts';
+import { type ClusterView, statusesOf } from './cluster-view.ts';
 
 /** These are warnings, because a rolling restart that changes a flag waits for `torc status` after each member. */
-export function differingFlagWarnings({ answers }: ClusterView): string[] {
-  const given = [...answers].flatMap(([node, answer]) =>
-    answer instanceof AskError
-      ? []
-      : Object.entries(answer.flags ?? {}).map(([flag, value]) => ({ node, flag, value })),
+export function differingFlagWarnings(view: ClusterView): string[] {
+  const given = statusesOf(view).flatMap(([node, { flags = {} }]) =>
+    Object.entries(flags).map(([flag, value]) => ({ node, flag, value })),
   );
   return [...Map.groupBy(given, ({ flag }) => flag)].flatMap(([flag, all]) => {
     const groups = Map.groupBy(

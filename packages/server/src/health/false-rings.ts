@@ -1,8 +1,7 @@
 /** Reports nodes that serve, or have served, in place of a member that has lost its disk, and forked topologies. */
-import { AskError } from '../net/ask-server.ts';
 import { addressText } from '../settings/node-address.ts';
 import type { NodeStatus } from '../status.ts';
-import type { ClusterView } from './cluster-view.ts';
+import { type ClusterView, ringsOf } from './cluster-view.ts';
 
 /** `answer` came from the address of the member `node`, but not from a member of this ring. */
 export function otherStoreProblem(node: string, answer: NodeStatus, { ring, places }: ClusterView): string {
@@ -19,8 +18,8 @@ export function falseRingProblems(node: string, { ring }: NodeStatus): string[] 
 }
 
 /** One warning for the whole ring, because every member adopts the same join. */
-export function joinedTopologyWarnings({ answers }: ClusterView): string[] {
-  const epochs = [...answers.values()].flatMap((one) => (one instanceof AskError ? [] : (one.ring?.joinedEpoch ?? [])));
+export function joinedTopologyWarnings(view: ClusterView): string[] {
+  const epochs = ringsOf(view).flatMap(({ joinedEpoch }) => joinedEpoch ?? []);
   if (epochs.length === 0) return [];
   return [
     `two majorities have changed the topology separately, and epoch ${Math.max(...epochs)} has discarded the changes of one: see torc topology history, and repeat any that are missing`,

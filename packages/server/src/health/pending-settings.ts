@@ -1,8 +1,7 @@
 /** Describes changes of ring-wide settings that have not reached every member. */
 import { listText } from '@torc/base/quantity-text';
 import type { PendingSettings } from '@torc/control/status/pending-settings';
-import { AskError } from '../net/ask-server.ts';
-import type { ClusterView } from './cluster-view.ts';
+import { type ClusterView, statusesOf } from './cluster-view.ts';
 
 const TITLES: Readonly<Record<string, string>> = {
   levels: 'default levels',
@@ -15,10 +14,9 @@ const TITLES: Readonly<Record<string, string>> = {
  * Returns one problem for each member whose confirmation another member lacks. A member that has joined during the
  * absence lacks every confirmation, so that of a third member with the same settings suffices.
  */
-export function pendingSettingsProblems({ answers }: ClusterView): string[] {
+export function pendingSettingsProblems(view: ClusterView): string[] {
   const byReporter = new Map<string, readonly PendingSettings[]>();
-  for (const [name, answer] of answers)
-    if (!(answer instanceof AskError) && answer.ring) byReporter.set(name, answer.ring.pendingSettings);
+  for (const [name, { ring }] of statusesOf(view)) if (ring) byReporter.set(name, ring.pendingSettings);
   const reports = [...byReporter].flatMap(([reporter, pending]) =>
     pending.flatMap(({ settings, members }) => {
       const witnesses = [...byReporter]

@@ -11,7 +11,7 @@ import {
 import { brokenLinkProblems, brokenLinkWarnings } from './broken-links.ts';
 import { certificateProblems } from './certificate-text.ts';
 import { clockSkewProblem, clockSetBackProblem } from './clock-text.ts';
-import type { ClusterView, ReportedRingStatus } from './cluster-view.ts';
+import { type ClusterView, type ReportedRingStatus, ringsOf, statusesOf } from './cluster-view.ts';
 import { contentionWarnings, type PrefixFilter } from './contended-keys.ts';
 import { inDoubtProblems } from './cross-slot-summary.ts';
 import { crossSlotWarnings, shardingLayoutChangeProblems, databaseSizeProblems } from './database-text.ts';
@@ -103,7 +103,7 @@ export function standaloneProblems(status: NodeStatus): string[] {
 
 /** Like `ringProblems`, for findings that do not change the exit code of `torc status`, on which scripts wait. */
 export function ringWarnings(view: ClusterView, showsPrefixes: PrefixFilter = () => true): string[] {
-  const own = [...view.answers].flatMap(([node, one]) => (one instanceof AskError ? [] : nodeWarnings(node, one)));
+  const own = statusesOf(view).flatMap(([node, status]) => nodeWarnings(node, status));
   return [
     ...slowMemberWarnings(view),
     ...own,
@@ -138,7 +138,7 @@ function replicaProblems(node: string, status: NodeStatus, rebuildingCount: numb
 }
 
 function fullMemberProblem(node: string, status: NodeStatus, { answers }: ClusterView): string {
-  const isBehind = [...answers.values()].some((one) => !(one instanceof AskError) && one.ring?.leaders.behind[node]);
+  const isBehind = ringsOf({ answers }).some(({ leaders }) => leaders.behind[node]);
   if (!isBehind) return `${node} has a full disk: ${fullDiskRemedy(status)}`;
   return `${node} has a full disk and is missing writes, so the ring may not survive another failure: delete keys or give it more space, and it catches up by itself once its replicas fit; ${fullDiskAdvice(status.space, true)}`;
 }
@@ -169,9 +169,7 @@ function leaderProblems(
   leaders: ReportedRingStatus['leaders'],
   { answers, ring: { members } }: ClusterView,
 ): string[] {
-  const full = [...answers]
-    .filter(([, one]) => !(one instanceof AskError) && one.engine.isDiskFull)
-    .map(([name]) => name);
+  const full = statusesOf({ answers }).flatMap(([name, { engine }]) => (engine.isDiskFull ? name : []));
   const { behind, differing, leaderless } = leaders;
   // A member that is down or full is already reported as a separate problem.
   const isLate = (name: string): boolean =>

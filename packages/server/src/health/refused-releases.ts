@@ -1,8 +1,7 @@
 /** Reports the members that refuse each other because their releases are too far apart. */
 import { incompatibilityText } from '@torc/base/protocol';
 import { listText } from '@torc/base/quantity-text';
-import { AskError } from '../net/ask-server.ts';
-import type { ClusterView } from './cluster-view.ts';
+import { type ClusterView, statusesOf } from './cluster-view.ts';
 
 interface Refusal {
   readonly own: { readonly node: string; readonly protocol: number };
@@ -26,9 +25,9 @@ export function refuseEachOther(view: ClusterView, a: string, b: string): boolea
   return refusalsOf(view).some(({ own, peer }) => [own.node, peer.node].every((node) => node === a || node === b));
 }
 
-function refusalsOf({ answers }: ClusterView): Refusal[] {
-  return [...answers].flatMap(([node, answer]) => {
-    const { protocol = 0, refusedPeers = [] } = (answer instanceof AskError ? undefined : answer.ring) ?? {};
+function refusalsOf(view: ClusterView): Refusal[] {
+  return statusesOf(view).flatMap(([node, { ring }]) => {
+    const { protocol = 0, refusedPeers = [] } = ring ?? {};
     return refusedPeers.map((peer) => ({ own: { node, protocol }, peer }));
   });
 }

@@ -2,7 +2,7 @@
 import { countWithNounText } from '@torc/base/quantity-text';
 import { AskError } from '../net/ask-server.ts';
 import { type ReplicationBacklogCounts, replicationBacklogCountsOf } from '../convergence.ts';
-import type { ClusterView } from './cluster-view.ts';
+import { type ClusterView, ringsOf } from './cluster-view.ts';
 
 export interface ReplicationBacklog extends ReplicationBacklogCounts {
   /** Lower bound on the number of writes that lagging replicas are missing. */
@@ -47,13 +47,12 @@ export function replicationBacklogOf({ answers }: ClusterView): ReplicationBackl
  */
 export function replicationLagOf(
   node: string,
-  { answers }: ClusterView,
+  view: ClusterView,
 ): { readonly replicas: number; readonly writes: number } {
   let [replicas, writes] = [0, 0];
-  for (const answer of answers.values()) {
-    const leaders = answer instanceof AskError ? undefined : answer.ring?.leaders;
-    replicas += leaders?.behind[node] ?? 0;
-    writes += leaders?.missed[node] ?? 0;
+  for (const { leaders } of ringsOf(view)) {
+    replicas += leaders.behind[node] ?? 0;
+    writes += leaders.missed[node] ?? 0;
   }
   return { replicas, writes };
 }

@@ -3,7 +3,7 @@ import { countWithNounText, durationText, listText } from '@torc/base/quantity-t
 import type { RestoreRecord } from '@torc/ring/membership/restore-record';
 import { AskError } from '../net/ask-server.ts';
 import type { NodeStatus } from '../status.ts';
-import type { ClusterView } from './cluster-view.ts';
+import { type ClusterView, statusesOf } from './cluster-view.ts';
 
 const REMEDY = 'restore the ring again from other copies, or keep this data with torc recover --accept-loss';
 
@@ -32,10 +32,8 @@ export function restoreLossTexts(view: ClusterView): string[] {
   return [...mismatchTexts(view), ...droppedIntentTexts(view)];
 }
 
-function copiesOf({ answers }: ClusterView): (RestoreRecord & { readonly node: string })[] {
-  return [...answers].flatMap(([node, answer]) =>
-    answer instanceof AskError || answer.ring?.restored === undefined ? [] : [{ node, ...answer.ring.restored }],
-  );
+function copiesOf(view: ClusterView): (RestoreRecord & { readonly node: string })[] {
+  return statusesOf(view).flatMap(([node, { ring }]) => (ring?.restored ? [{ node, ...ring.restored }] : []));
 }
 
 function droppedIntentTexts(view: ClusterView): string[] {
@@ -83,7 +81,7 @@ export function restoreWarnings(view: ClusterView): string[] {
   if (dropped.length > 0) return dropped.map((text) => `${text}: ${REMEDY}`);
   const isRecent = ({ ring, timeMs }: NodeStatus): boolean =>
     ring?.restored !== undefined && timeMs - ring.restored.timeMs < WARNING_MS;
-  if (![...view.answers.values()].some((answer) => !(answer instanceof AskError) && isRecent(answer))) return [];
+  if (!statusesOf(view).some(([, status]) => isRecent(status))) return [];
   return [
     'the ring was restored from copies of its members: unless they are from one moment, a command across slots that ran between them may be partly applied; torc backup avoids that',
   ];

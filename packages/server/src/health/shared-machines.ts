@@ -3,8 +3,7 @@
  * it can put several replicas of a key on that machine. Members that report no machine id are ignored.
  */
 import { listText } from '@torc/base/quantity-text';
-import { AskError } from '../net/ask-server.ts';
-import type { ClusterView, ReportedRingStatus } from './cluster-view.ts';
+import { type ClusterView, type ReportedRingStatus, statusesOf } from './cluster-view.ts';
 
 type Members = ReportedRingStatus['members'];
 
@@ -25,8 +24,8 @@ export function singleMachineNotes(view: ClusterView): string[] {
 
 function membersByMachine({ ring, answers }: ClusterView): Members[] {
   const machines = new Map<string, Members>();
-  for (const [node, answer] of answers) {
-    if (answer instanceof AskError || answer.machineId === undefined) continue;
+  for (const [node, answer] of statusesOf({ answers })) {
+    if (answer.machineId === undefined) continue;
     // Behind a port mapping, another member can answer at this member's address.
     const member = answer.ring?.node === node ? ring.members.find((one) => one.node === node) : undefined;
     if (member !== undefined) machines.set(answer.machineId, [...(machines.get(answer.machineId) ?? []), member]);
