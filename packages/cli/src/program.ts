@@ -10,72 +10,66 @@ import { watchRepeatedFlags } from './flags/repeated-flags.ts';
 import { adviceForGuessedCommand, adviseOnUnknownWords } from './unknown-words.ts';
 import { packageVersion } from './version.ts';
 
-interface Entry {
-  readonly name: string;
-  readonly group: string;
-  /** `main` is the path of the CLI's entry script. */
-  readonly load: (program: Command, main: string) => Promise<Command>;
-}
+/** `main` is the path of the CLI's entry script. */
+type Loader = (program: Command, main: string) => Promise<Command>;
 
-const NODES = 'Nodes:';
-const MEMBERS = 'Members:';
-const KEYS = 'Keys:';
-const DATA = 'Backup and migration:';
-const DIRECTORIES = 'Directories of stopped nodes:';
-const TOOLS = 'Tools:';
+/** The commands by name, below their headings in the help. */
+const COMMANDS: Readonly<Record<string, Readonly<Record<string, Loader>>>> = {
+  'Nodes:': {
+    start: async () => (await import('./commands/start.ts')).startCommand(),
+    dev: async (_, main) => (await import('./commands/dev.ts')).devCommand(main),
+    status: async () => (await import('./commands/status.ts')).statusCommand(),
+    converge: async () => (await import('./commands/converge.ts')).convergeReplicasCommand(),
+    verify: async () => (await import('./commands/compare.ts')).verifyCommand(),
+    repair: async () => (await import('./commands/compare.ts')).repairCommand(),
+    compact: async () => (await import('./commands/compact.ts')).compactCommand(),
+    hints: async () => (await import('./commands/hints.ts')).hintsCommand(),
+    hot: async () => (await import('./commands/hot.ts')).hotSpotsCommand(),
+    autoscale: async (_, main) => (await import('./commands/autoscale.ts')).autoscaleCommand(main),
+    recover: async () => (await import('./commands/recover.ts')).recoverCommand(),
+    topology: async () => (await import('./commands/topology.ts')).topologyCommand(),
+    ring: async () => (await import('./commands/ring.ts')).ringCommand(),
+    info: async () => (await import('./commands/info.ts')).infoCommand(),
+  },
+  'Members:': {
+    add: async () => (await import('./commands/change.ts')).addMemberCommand(),
+    remove: async () => (await import('./commands/change.ts')).removeMemberCommand(),
+    replace: async () => (await import('./commands/change.ts')).replaceMemberCommand(),
+    weight: async () => (await import('./commands/change.ts')).setMemberWeightCommand(),
+    rebalance: async () => (await import('./commands/change.ts')).rebalanceCommand(),
+    replicas: async () => (await import('./commands/replicas.ts')).replicasCommand(),
+    moves: async () => (await import('./commands/moves.ts')).replicaMovesCommand(),
+    quiesce: async () => (await import('./commands/quiesce.ts')).quiesceCommand(),
+    dc: async () => (await import('./commands/dc.ts')).dcCommand(),
+  },
+  'Keys:': {
+    db: async () => (await import('./commands/db.ts')).dbCommand(),
+    get: async () => (await import('./commands/get.ts')).getCommand(),
+    put: async () => (await import('./commands/put.ts')).putCommand(),
+    del: async () => (await import('./commands/del.ts')).delCommand(),
+    scan: async () => (await import('./commands/scan.ts')).scanCommand(),
+    changes: async () => (await import('./commands/changes.ts')).changesCommand(),
+    explain: async () => (await import('./commands/explain.ts')).explainCommand(),
+  },
+  'Backup and migration:': {
+    export: async () => (await import('./commands/export.ts')).exportCommand(),
+    backup: async () => (await import('./commands/backup.ts')).backupCommand(),
+    import: async () => (await import('./commands/import.ts')).importCommand(),
+  },
+  'Directories of stopped nodes:': {
+    inspect: async () => (await import('./commands/inspect.ts')).inspectCommand(),
+    fsck: async () => (await import('./commands/fsck.ts')).fsckCommand(),
+  },
+  'Tools:': {
+    bench: async () => (await import('./commands/bench.ts')).benchCommand(),
+    cert: async () => (await import('./commands/cert.ts')).certCommand(),
+    completion: async (program) => (await import('./commands/completion.ts')).completionCommand(program),
+  },
+};
 
-const ENTRIES: readonly Entry[] = [
-  { name: 'start', group: NODES, load: async () => (await import('./commands/start.ts')).startCommand() },
-  { name: 'dev', group: NODES, load: async (_, main) => (await import('./commands/dev.ts')).devCommand(main) },
-  { name: 'status', group: NODES, load: async () => (await import('./commands/status.ts')).statusCommand() },
-  {
-    name: 'converge',
-    group: NODES,
-    load: async () => (await import('./commands/converge.ts')).convergeReplicasCommand(),
-  },
-  { name: 'verify', group: NODES, load: async () => (await import('./commands/compare.ts')).verifyCommand() },
-  { name: 'repair', group: NODES, load: async () => (await import('./commands/compare.ts')).repairCommand() },
-  { name: 'compact', group: NODES, load: async () => (await import('./commands/compact.ts')).compactCommand() },
-  { name: 'hints', group: NODES, load: async () => (await import('./commands/hints.ts')).hintsCommand() },
-  { name: 'hot', group: NODES, load: async () => (await import('./commands/hot.ts')).hotSpotsCommand() },
-  {
-    name: 'autoscale',
-    group: NODES,
-    load: async (_, main) => (await import('./commands/autoscale.ts')).autoscaleCommand(main),
-  },
-  { name: 'recover', group: NODES, load: async () => (await import('./commands/recover.ts')).recoverCommand() },
-  { name: 'topology', group: NODES, load: async () => (await import('./commands/topology.ts')).topologyCommand() },
-  { name: 'ring', group: NODES, load: async () => (await import('./commands/ring.ts')).ringCommand() },
-  { name: 'info', group: NODES, load: async () => (await import('./commands/info.ts')).infoCommand() },
-  { name: 'add', group: MEMBERS, load: async () => (await import('./commands/change.ts')).addMemberCommand() },
-  { name: 'remove', group: MEMBERS, load: async () => (await import('./commands/change.ts')).removeMemberCommand() },
-  { name: 'replace', group: MEMBERS, load: async () => (await import('./commands/change.ts')).replaceMemberCommand() },
-  { name: 'weight', group: MEMBERS, load: async () => (await import('./commands/change.ts')).setMemberWeightCommand() },
-  { name: 'rebalance', group: MEMBERS, load: async () => (await import('./commands/change.ts')).rebalanceCommand() },
-  { name: 'replicas', group: MEMBERS, load: async () => (await import('./commands/replicas.ts')).replicasCommand() },
-  { name: 'moves', group: MEMBERS, load: async () => (await import('./commands/moves.ts')).replicaMovesCommand() },
-  { name: 'quiesce', group: MEMBERS, load: async () => (await import('./commands/quiesce.ts')).quiesceCommand() },
-  { name: 'dc', group: MEMBERS, load: async () => (await import('./commands/dc.ts')).dcCommand() },
-  { name: 'db', group: KEYS, load: async () => (await import('./commands/db.ts')).dbCommand() },
-  { name: 'get', group: KEYS, load: async () => (await import('./commands/get.ts')).getCommand() },
-  { name: 'put', group: KEYS, load: async () => (await import('./commands/put.ts')).putCommand() },
-  { name: 'del', group: KEYS, load: async () => (await import('./commands/del.ts')).delCommand() },
-  { name: 'scan', group: KEYS, load: async () => (await import('./commands/scan.ts')).scanCommand() },
-  { name: 'changes', group: KEYS, load: async () => (await import('./commands/changes.ts')).changesCommand() },
-  { name: 'explain', group: KEYS, load: async () => (await import('./commands/explain.ts')).explainCommand() },
-  { name: 'export', group: DATA, load: async () => (await import('./commands/export.ts')).exportCommand() },
-  { name: 'backup', group: DATA, load: async () => (await import('./commands/backup.ts')).backupCommand() },
-  { name: 'import', group: DATA, load: async () => (await import('./commands/import.ts')).importCommand() },
-  { name: 'inspect', group: DIRECTORIES, load: async () => (await import('./commands/inspect.ts')).inspectCommand() },
-  { name: 'fsck', group: DIRECTORIES, load: async () => (await import('./commands/fsck.ts')).fsckCommand() },
-  { name: 'bench', group: TOOLS, load: async () => (await import('./commands/bench.ts')).benchCommand() },
-  { name: 'cert', group: TOOLS, load: async () => (await import('./commands/cert.ts')).certCommand() },
-  {
-    name: 'completion',
-    group: TOOLS,
-    load: async (program) => (await import('./commands/completion.ts')).completionCommand(program),
-  },
-];
+const ENTRIES = Object.entries(COMMANDS).flatMap(([group, loaders]) =>
+  Object.entries(loaders).map(([name, load]) => ({ name, group, load })),
+);
 
 /**
  * The name of the command that generates shell completion scripts. Commands are normally loaded on demand, but this one
