@@ -4,7 +4,7 @@
  * For people, printable text is shown as is; anything else is quoted, with `\xNN` escapes. In JSON, valid UTF-8 is a
  * string and anything else is `{"hex": "00ff"}`. Text stays readable, and different values stay distinguishable.
  */
-import { isError } from '@torc/base/errors';
+import { isUtf8 } from 'node:buffer';
 
 const CONTROL = /[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/u;
 
@@ -15,12 +15,7 @@ const ESCAPES: Readonly<Record<number, string>> = { 9: '\\t', 10: '\\n', 13: '\\
 
 /** Decodes UTF-8 without loss. Returns `undefined` if the bytes are not valid UTF-8. */
 export function decodeUtf8(bytes: Uint8Array): string | undefined {
-  try {
-    return new TextDecoder('utf-8', { fatal: true, ignoreBOM: true }).decode(bytes);
-  } catch (error) {
-    if (isError(error) && error.name === 'TypeError') return undefined;
-    throw error;
-  }
+  return isUtf8(bytes) ? Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString() : undefined;
 }
 
 /**

@@ -6,11 +6,12 @@
  * A scrape reads existing counters in one event-loop turn. The page is cached for `CACHE_MS`, so frequent scrapes do
  * not slow down clients.
  */
+import { once } from 'node:events';
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http';
 import type { AddressInfo } from 'node:net';
 import type { RingApi } from '@torc/control/ring-api';
 import type { RestartScope, RollingRestartStatus } from '@torc/control/status/rollout';
-import { listen, ServicePortError } from '../net/listen.ts';
+import { ServicePortError } from '../net/listen.ts';
 import { ConnectionLimit } from './connection-limit.ts';
 import { isReady, type MetricSources } from './metrics-snapshot.ts';
 import { CONTENT_TYPE, renderMetricsPage } from './page.ts';
@@ -64,7 +65,7 @@ export class MetricsServer {
       limit.add(socket);
       socket.once('close', () => limit.remove(socket));
     });
-    await listen(server, host, port).catch((error: unknown) => {
+    await once(server.listen({ host, port }), 'listening').catch((error: unknown) => {
       throw new ServicePortError('metrics', port, error as Error);
     });
     // A failed accept must not end the node.

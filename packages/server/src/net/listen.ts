@@ -49,11 +49,6 @@ export class MultiAddressListener {
   }
 }
 
-/** Starts listening; port 0 picks a free port. Rejects with the system error, such as `EADDRINUSE`. */
-export async function listen(server: Server, host: string, port: number): Promise<void> {
-  await once(server.listen({ host, port }), 'listening');
-}
-
 /**
  * Checks that the port can be bound. Called before the data directory is touched, so that a failed start changes
  * nothing. The port is released again, so that during recovery clients are refused and try another node.

@@ -11,7 +11,7 @@ import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import { MemoryFile } from './disk-memory/memory-file.ts';
 import { Inode, DiskCapacity } from './disk-memory/inode.ts';
 import { pathComponentsOf, parentOf } from '@torc/base/ports/disk-path';
-import { REAL_TIMERS } from './real-timers.ts';
+import { nextTurn } from './real-timers.ts';
 
 export interface MemoryDiskOptions {
   /** The total capacity, rounded down to whole pages. Writes beyond it fail with `full`. */
@@ -43,7 +43,7 @@ export class MemoryDisk implements Disk {
   }
 
   create(path: string): DiskFile {
-    const { entries, name } = this.#parentAndName(path, path);
+    const { entries, name } = this.#parentAndName(path);
     if (entries.has(name)) throw new DiskError('exists', path, 'a file or directory with this name already exists');
     const inode = new Inode(this.#capacity);
     inode.addLink();
@@ -60,9 +60,9 @@ export class MemoryDisk implements Disk {
   }
 
   rename(from: string, to: string): void {
-    const source = this.#parentAndName(from, from);
+    const source = this.#parentAndName(from);
     const moved = source.entries.get(source.name);
-    const target = this.#parentAndName(to, to);
+    const target = this.#parentAndName(to);
     if (moved === undefined) throw missing(from);
     if (moved instanceof Directory) throw new DiskError('io', from, 'renaming a directory is not supported');
     const replaced = target.entries.get(target.name);
@@ -78,14 +78,14 @@ export class MemoryDisk implements Disk {
     const linked = this.#find(from);
     if (linked === undefined) throw missing(from);
     if (linked instanceof Directory) throw new DiskError('io', from, 'cannot create a hard link to a directory');
-    const { entries, name } = this.#parentAndName(to, to);
+    const { entries, name } = this.#parentAndName(to);
     if (entries.has(name)) throw new DiskError('exists', to, 'a file or directory with this name already exists');
     linked.addLink();
     entries.set(name, linked);
   }
 
   remove(path: string): void {
-    const { entries, name } = this.#parentAndName(path, path);
+    const { entries, name } = this.#parentAndName(path);
     const entry = entries.get(name);
     if (entry === undefined) throw missing(path);
     if (entry instanceof Directory) throw new DiskError('io', path, 'this is a directory');
@@ -112,16 +112,7 @@ export class MemoryDisk implements Disk {
 
   syncDirectoryLater(path: string): Promise<void> {
     pathComponentsOf(path);
-    return new Promise((resolve, reject) => {
-      REAL_TIMERS.setImmediate(() => {
-        try {
-          this.#directory(path);
-          resolve();
-        } catch (error) {
-          reject(error);
-        }
-      });
-    });
+    return nextTurn().then(() => this.syncDirectory(path));
   }
 
   #find(path: string): Entry | undefined {
@@ -141,13 +132,13 @@ export class MemoryDisk implements Disk {
   }
 
   /** Returns the entries of a path's parent directory, and the path's last component. */
-  #parentAndName(path: string, shownPath: string): { readonly entries: Map<string, Entry>; readonly name: string } {
+  #parentAndName(path: string): { readonly entries: Map<string, Entry>; readonly name: string } {
     const names = pathComponentsOf(path);
     const name = names.at(-1);
-    if (name === undefined) throw new DiskError('exists', shownPath, 'this is the root');
+    if (name === undefined) throw new DiskError('exists', path, 'this is the root');
     const parent = this.#find(parentOf(path));
-    if (parent === undefined) throw missing(shownPath);
-    if (!(parent instanceof Directory)) throw new DiskError('io', shownPath, 'its parent is a file');
+    if (parent === undefined) throw missing(path);
+    if (!(parent instanceof Directory)) throw new DiskError('io', path, 'its parent is a file');
     return { entries: parent.entries, name };
   }
 }

@@ -5,7 +5,7 @@
  */
 import { ExecutorError } from '@torc/base/errors';
 import { serializeJobFailure, deserializeJobFailure, type Executor, type Job } from '@torc/base/ports/executor';
-import { REAL_TIMERS } from './real-timers.ts';
+import { nextTurn } from './real-timers.ts';
 
 export class InlineExecutor implements Executor {
   readonly #jobs: Readonly<Record<string, Job>>;
@@ -21,10 +21,7 @@ export class InlineExecutor implements Executor {
     const job = Object.hasOwn(this.#jobs, kind) ? this.#jobs[kind] : undefined;
     if (job === undefined) return Promise.reject(new ExecutorError(`no job of kind ${kind}`));
     const result = runJob(job, kind, input.slice(), shared?.slice());
-    const ended: Promise<unknown> = result.then(
-      () => this.#running.delete(ended),
-      () => this.#running.delete(ended),
-    );
+    const ended: Promise<unknown> = Promise.allSettled([result]).then(() => this.#running.delete(ended));
     this.#running.add(ended);
     return result;
   }
@@ -41,9 +38,7 @@ async function runJob(
   input: Uint8Array,
   shared: readonly SharedArrayBuffer[] | undefined,
 ): Promise<Uint8Array> {
-  await new Promise<void>((resolve) => {
-    REAL_TIMERS.setImmediate(resolve);
-  });
+  await nextTurn();
   try {
     // Copy the result, so that it shares no memory with the job.
     return (await job(input, shared)).slice();

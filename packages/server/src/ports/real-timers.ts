@@ -7,3 +7,8 @@ import { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout } fr
 type Timers = Pick<typeof globalThis, 'clearInterval' | 'clearTimeout' | 'setImmediate' | 'setInterval' | 'setTimeout'>;
 
 export const REAL_TIMERS: Timers = { clearInterval, clearTimeout, setImmediate, setInterval, setTimeout };
+
+/** Resolves in the next turn of the event loop. */
+export function nextTurn(): Promise<void> {
+  return new Promise((resolve) => void REAL_TIMERS.setImmediate(resolve));
+}

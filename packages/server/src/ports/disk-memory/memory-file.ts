@@ -4,8 +4,8 @@
  */
 import { InvariantError } from '@torc/base/assert';
 import type { DiskFile } from '@torc/base/ports/disk';
+import { nextTurn } from '../real-timers.ts';
 import type { Inode } from './inode.ts';
-import { REAL_TIMERS } from '../real-timers.ts';
 
 export class MemoryFile implements DiskFile {
   readonly path: string;
@@ -71,20 +71,15 @@ export class MemoryFile implements DiskFile {
     if (this.#pendingCalls === 0) this.#inode.closed();
   }
 
-  #later<T>(work: () => T): Promise<T> {
+  async #later<T>(work: () => T): Promise<T> {
     this.#pendingCalls += 1;
-    return new Promise((resolve, reject) => {
-      REAL_TIMERS.setImmediate(() => {
-        try {
-          resolve(work());
-        } catch (error) {
-          reject(error);
-        } finally {
-          this.#pendingCalls -= 1;
-          if (this.#isClosed && this.#pendingCalls === 0) this.#inode.closed();
-        }
-      });
-    });
+    await nextTurn();
+    try {
+      return work();
+    } finally {
+      this.#pendingCalls -= 1;
+      if (this.#isClosed && this.#pendingCalls === 0) this.#inode.closed();
+    }
   }
 
   #requireOpen(): void {
