@@ -138,3 +138,7 @@ export function partitionOf(position: number, partitionBits: number): number {
   if (partitionBits === 0) return 0;
   return position >>> (32 - partitionBits);
 }
+
+export function slotOfKey(key: Uint8Array): number {
+  return slotOf(ringPositionOf(key, 0, key.length));
+}

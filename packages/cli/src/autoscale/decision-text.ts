@@ -7,18 +7,19 @@ import {
   formatLoadSignal,
 } from '@torc/server/autoscale/autoscale-settings';
 import { scalingDecisionText } from '@torc/server/autoscale/decision-text';
+import { utcTimeText } from '../membership-changes/change-text.ts';
 import { numericCell, renderTable } from '../table.ts';
 
 export function scalingDecisionLine(record: ScalingDecisionRecord): string {
   const { inputs, timeMs } = record;
   const signals = LOAD_SIGNALS.map((signal) => formatLoadSignal(signal, inputs[signal])).join(', ');
-  return `${timeText(timeMs)}  ${inputs.nodes} nodes, ${signals}  ${scalingDecisionText(record)}\n`;
+  return `${utcTimeText(timeMs)}  ${inputs.nodes} nodes, ${signals}  ${scalingDecisionText(record)}\n`;
 }
 
 export function scalingDecisionsTable(records: readonly ScalingDecisionRecord[]): string {
   const percent = (share: number): ReturnType<typeof numericCell> => numericCell(`${Math.round(100 * share)} %`);
   const rows = records.map((record) => ({
-    'TIME (UTC)': timeText(record.timeMs),
+    'TIME (UTC)': utcTimeText(record.timeMs),
     NODES: record.inputs.nodes,
     DISK: percent(record.inputs.disk),
     'EVENT LOOP': percent(record.inputs.eventLoop),
@@ -42,8 +43,4 @@ export function scalingPolicyText(policy: Omit<Policy, 'mayShard'> & Partial<Pol
   };
   const databases = mayShard.length === 0 ? 'no database' : `database ${mayShard.join(', ')}`;
   return `${minNodes} to ${maxNodes} nodes. Grows ${rule(grow, 'above', ' or ')}. Shrinks ${rule(shrink, 'below', ' and ')}. May shard ${databases}.\n`;
-}
-
-function timeText(timeMs: number): string {
-  return new Date(timeMs).toISOString().slice(0, 19).replace('T', ' ');
 }

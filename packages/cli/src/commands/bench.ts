@@ -106,27 +106,17 @@ async function bench(flags: BenchFlags): Promise<number> {
   const stop = new AbortController();
   // Handle only the first signal, so that a second Ctrl-C kills the process.
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => stop.abort());
-  const stores = await connections(flags);
-  const line = createStatusLine();
-  try {
-    const result = await measure(flags, stores, stop.signal, line);
-    line.end();
-    if (flags.json) printJson(benchJson(result));
-    else process.stdout.write(benchText(result));
-    return result.figures.failures + result.figures.wrong === 0 ? 0 : EXIT_FAILED;
-  } finally {
-    line.end();
-    await Promise.all(stores.map((store) => store.close()));
-  }
-}
-
-async function connections(flags: BenchFlags): Promise<readonly Store[]> {
   const { level } = flags;
   const levels = level === undefined ? {} : { readLevel: level, writeLevel: level };
+  await using open = new AsyncDisposableStack();
+  const stores: Store[] = [];
   // Open the connections one after another, so that the command fails at the first attempt if the node is unreachable.
-  const stores = [await connectToStore(flags, levels)];
-  while (stores.length < flags.connections) stores.push(await connectToStore(flags, levels));
-  return stores;
+  while (stores.length < flags.connections) stores.push(open.use(await connectToStore(flags, levels)));
+  const line = createStatusLine();
+  const result = await measure(flags, stores, stop.signal, line).finally(() => line.end());
+  if (flags.json) printJson(benchJson(result));
+  else process.stdout.write(benchText(result));
+  return result.figures.failures + result.figures.wrong === 0 ? 0 : EXIT_FAILED;
 }
 
 async function measure(

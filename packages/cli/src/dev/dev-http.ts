@@ -1,5 +1,5 @@
 /** Chooses the ports on which the nodes of `torc dev` serve HTTP and the live page. */
-import { createServer } from 'node:net';
+import { requireFreePort } from '@torc/server/net/listen';
 import { DEFAULT_PORT } from '@torc/server/serve-defaults';
 
 export const DEV_HTTP_PORT = 8379;
@@ -23,8 +23,8 @@ export async function httpPortArgsForNode({ port, http, httpPort }: HttpFlags, i
 }
 
 function isFree(port: number): Promise<boolean> {
-  return new Promise((resolve) => {
-    const probe = createServer().once('error', () => resolve(false));
-    probe.listen(port, '127.0.0.1', () => probe.close(() => resolve(true)));
-  });
+  return requireFreePort(['127.0.0.1'], port).then(
+    () => true,
+    () => false,
+  );
 }

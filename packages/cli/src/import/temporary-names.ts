@@ -3,7 +3,7 @@
  * the final key, as RENAME requires.
  */
 import { randomBytes } from 'node:crypto';
-import { ringPositionOf, SLOT_COUNT, slotOf } from '@torc/base/position';
+import { SLOT_COUNT, slotOfKey } from '@torc/base/position';
 import { MAX_KEY_BYTES } from './key-sink.ts';
 
 export class TemporaryNames {
@@ -33,8 +33,4 @@ function hashTags(): string[] {
     tags[slot] ??= String(number);
   }
   return tags;
-}
-
-function slotOfKey(key: Uint8Array): number {
-  return slotOf(ringPositionOf(key, 0, key.length));
 }

@@ -139,22 +139,23 @@ function isSameKey(a: RdbKey, b: RdbKey): boolean {
   return a.db === b.db && Buffer.compare(a.name, b.name) === 0;
 }
 
+/** Converts lazily, because the byte arrays for all elements of a long line would take far more memory than its text. */
 function* plainContent(value: unknown, type: CollectionType): Generator<CollectionItemsEvent> {
   if (type === 'hash') {
-    const all = mapped(pairsOf(value, 'field', 'value', 'expiresAtMs'), (pair) => ({
+    const all = Iterator.from(pairsOf(value, 'field', 'value', 'expiresAtMs')).map((pair) => ({
       field: parseJsonBytes(pair['field'], 'a field'),
       value: parseJsonBytes(pair['value'], "a field's value"),
       expiresAtMs: parseJsonExpiry(pair['expiresAtMs']),
     }));
     for (const fields of batchesOf(all, (one) => one.field.length + one.value.length)) yield { kind: 'fields', fields };
   } else if (type === 'zset') {
-    const all = mapped(pairsOf(value, 'member', 'score'), (pair) => ({
+    const all = Iterator.from(pairsOf(value, 'member', 'score')).map((pair) => ({
       member: parseJsonBytes(pair['member'], 'a member'),
       score: parseJsonScore(pair['score']),
     }));
     for (const members of batchesOf(all, ({ member }) => member.length)) yield { kind: 'scores', members };
   } else {
-    const all = mapped(parseJsonArray(value, '"value"'), (element) => parseJsonBytes(element, 'an element'));
+    const all = Iterator.from(parseJsonArray(value, '"value"')).map((element) => parseJsonBytes(element, 'an element'));
     for (const elements of batchesOf(all, ({ length }) => length)) yield { kind: 'elements', elements };
   }
 }
@@ -170,7 +171,7 @@ function* streamContent(record: JsonObject, open: OpenKey, isLast: boolean): Gen
   const { value, state, group, consumer, pending } = record;
   if (value !== undefined) {
     if (open.stage !== STAGE.entries) throw new CodecError('the entries of a stream must precede its state and groups');
-    const all = mapped(parseJsonArray(value, '"value"'), (entry) => entryOf(entry, open));
+    const all = Iterator.from(parseJsonArray(value, '"value"')).map((entry) => entryOf(entry, open));
     const sizeOf = ({ strings }: StreamEntry): number => strings.reduce((sum, { length }) => sum + length, 0);
     for (const entries of batchesOf(all, sizeOf)) yield { kind: 'entries', entries };
   }
@@ -200,7 +201,7 @@ function* streamContent(record: JsonObject, open: OpenKey, isLast: boolean): Gen
   }
   if (pending !== undefined) {
     if (open.stage < STAGE.consumer) throw new CodecError('"pending" must follow its "consumer"');
-    for (const entries of batchesOf(mapped(parseJsonArray(pending, '"pending"'), pendingOf), () => 0)) {
+    for (const entries of batchesOf(Iterator.from(parseJsonArray(pending, '"pending"')).map(pendingOf), () => 0)) {
       yield { kind: 'pending', entries };
     }
   }
@@ -245,11 +246,4 @@ function pendingOf(value: unknown): PendingEntry {
     deliveredAtMs: parseJsonNonNegativeInteger(deliveredAtMs, '"deliveredAtMs"'),
     deliveries: parseJsonBigint(deliveries, '"deliveries"'),
   };
-}
-
-/**
- * Converts lazily, because the byte arrays for all elements of a long line would take far more memory than its text.
- */
-function* mapped<From, To>(items: readonly From[], convert: (item: From) => To): Generator<To> {
-  for (const item of items) yield convert(item);
 }

@@ -52,12 +52,8 @@ export async function withStoreConnection(
   work: (store: Store) => Promise<number>,
 ): Promise<void> {
   await runAndPrintExpectedErrors(async () => {
-    const store = await connectToStore(endpoint);
-    try {
-      return await work(store);
-    } finally {
-      await store.close();
-    }
+    await using store = await connectToStore(endpoint);
+    return await work(store);
   });
 }
 

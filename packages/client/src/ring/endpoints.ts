@@ -5,7 +5,7 @@
  * old table is used until the new one arrives. Any node accepts any command, so a stale table only costs an extra hop.
  */
 import { CodecError } from '@torc/base/errors';
-import { ringPositionOf, SLOT_COUNT, slotOf } from '@torc/base/position';
+import { SLOT_COUNT, slotOfKey } from '@torc/base/position';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { PendingCall } from '../api/call.ts';
 import { TorcError } from '../api/errors.ts';
@@ -259,7 +259,7 @@ class ReadBalancer {
   }
 
   wrote(key: Uint8Array, nowMs: number): void {
-    this.#stayUntilMs[slotOf(ringPositionOf(key, 0, key.length))] = nowMs + READ_FROM_LEADER_MS;
+    this.#stayUntilMs[slotOfKey(key)] = nowMs + READ_FROM_LEADER_MS;
   }
 
   /**
@@ -268,7 +268,7 @@ class ReadBalancer {
    * every time.
    */
   pick(key: Uint8Array, replicas: readonly string[], nowMs: number): string | undefined {
-    if (nowMs < (this.#stayUntilMs[slotOf(ringPositionOf(key, 0, key.length))] as number)) return undefined;
+    if (nowMs < (this.#stayUntilMs[slotOfKey(key)] as number)) return undefined;
     return replicas[Math.floor(this.#fraction() * replicas.length)];
   }
 }

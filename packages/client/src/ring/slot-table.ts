@@ -1,6 +1,6 @@
 /** Maps each slot to its nodes, as reported by `CLUSTER SLOTS`: the leader first, then the other replicas. */
 import { CodecError } from '@torc/base/errors';
-import { ringPositionOf, slotOf, SLOT_COUNT } from '@torc/base/position';
+import { SLOT_COUNT, slotOfKey } from '@torc/base/position';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { isByteArray } from '../api/bytes.ts';
 import { formatHostPort } from '../connection/redis-url.ts';
@@ -57,7 +57,7 @@ export class SlotTable {
 
   /** Returns the addresses of a key's replicas, the leader first. Empty if the table does not cover the key's slot. */
   replicasOf(key: Uint8Array): readonly string[] {
-    return this.replicasAt(slotOf(ringPositionOf(key, 0, key.length)));
+    return this.replicasAt(slotOfKey(key));
   }
 
   replicasAt(slot: number): readonly string[] {

@@ -73,15 +73,11 @@ export class NotificationFeed implements ChangeFeed {
   }
 
   async *firstCopy(progress: ReadProgress, stop: AbortSignal): RdbEventBatches {
-    const connection = await ServerConnection.open(this.#source.server);
-    try {
-      connection.closeOn(stop);
-      this.#firstWriteCounter = writeCounterOf(await connection.attempt('INFO'));
-      this.#scanner = await this.#source.openScanner(connection);
-      yield* this.#watch(this.#scanner.scan(connection, progress));
-    } finally {
-      connection.close();
-    }
+    using connection = await ServerConnection.open(this.#source.server);
+    connection.closeOn(stop);
+    this.#firstWriteCounter = writeCounterOf(await connection.attempt('INFO'));
+    this.#scanner = await this.#source.openScanner(connection);
+    yield* this.#watch(this.#scanner.scan(connection, progress));
   }
 
   async apply(): Promise<void> {

@@ -193,9 +193,7 @@ export class ServerConnection {
       this.#unread = unread.subarray(sizeBytes);
       return unread.subarray(0, sizeBytes);
     }
-    const parts: Uint8Array[] = [];
-    for await (const chunk of this.chunks(sizeBytes)) parts.push(chunk);
-    return Buffer.concat(parts);
+    return Buffer.concat(await Array.fromAsync(this.chunks(sizeBytes)));
   }
 
   /** Reads exactly `sizeBytes`, as they arrive. */
@@ -243,6 +241,10 @@ export class ServerConnection {
 
   close(): void {
     this.#socket.destroy();
+  }
+
+  [Symbol.dispose](): void {
+    this.close();
   }
 }
 

@@ -47,12 +47,11 @@ export class ServerSource implements ImportSource {
   }
 
   static async open(server: SourceServer, options: ServerSourceOptions): Promise<ServerSource> {
-    const source = new ServerSource(server, await withConnection(server, isClusterNode), options);
+    const source = new ServerSource(server, await isClusterNode(server), options);
     for (const master of source.isCluster ? source.#mastersOf(await source.#stableRanges()) : [server]) {
-      const sizes = await withConnection(master, async (connection) => {
-        const info = await connection.attempt('INFO', 'keyspace');
-        return info instanceof ErrorReply ? probeDatabases(connection, options.only) : databaseSizes(info);
-      });
+      using connection = await ServerConnection.open(master);
+      const info = await connection.attempt('INFO', 'keyspace');
+      const sizes = info instanceof ErrorReply ? await probeDatabases(connection, options.only) : databaseSizes(info);
       source.databases.push(...sizes);
     }
     return source;
@@ -93,13 +92,9 @@ export class ServerSource implements ImportSource {
     } finally {
       link.close();
     }
-    const connection = await ServerConnection.open(server);
-    try {
-      connection.closeOn(stop);
-      yield* (await this.openScanner(connection)).scan(connection, progress);
-    } finally {
-      connection.close();
-    }
+    using connection = await ServerConnection.open(server);
+    connection.closeOn(stop);
+    yield* (await this.openScanner(connection)).scan(connection, progress);
   }
 
   /** Returns the masters' slots. Throws unless each slot has exactly one owner. */
@@ -142,7 +137,8 @@ function masterOf(seed: SourceServer, { host, port }: SlotRange): SourceServer {
 /**
  * Falls back to HELLO, which every user may run, because INFO is in the ACL category @dangerous and is often denied.
  */
-async function isClusterNode(connection: ServerConnection): Promise<boolean> {
+async function isClusterNode(server: SourceServer): Promise<boolean> {
+  using connection = await ServerConnection.open(server);
   const info = await connection.attempt('INFO', 'cluster');
   if (!(info instanceof ErrorReply)) return infoField(info, 'cluster_enabled') === '1';
   const hello = await connection.attempt('HELLO', '2');
@@ -150,18 +146,7 @@ async function isClusterNode(connection: ServerConnection): Promise<boolean> {
   return textOfReply(propertyOf(hello, 'mode')) === 'cluster';
 }
 
-function askCluster(server: SourceServer, subcommand: string): Promise<Reply> {
-  return withConnection(server, (connection) => connection.ask('CLUSTER', subcommand));
-}
-
-async function withConnection<Result>(
-  server: SourceServer,
-  work: (connection: ServerConnection) => Promise<Result>,
-): Promise<Result> {
-  const connection = await ServerConnection.open(server);
-  try {
-    return await work(connection);
-  } finally {
-    connection.close();
-  }
+async function askCluster(server: SourceServer, subcommand: string): Promise<Reply> {
+  using connection = await ServerConnection.open(server);
+  return await connection.ask('CLUSTER', subcommand);
 }

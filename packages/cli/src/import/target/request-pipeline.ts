@@ -7,7 +7,7 @@
  *    succeeded. Repeating any suffix of a slot's requests must therefore give the same result as sending them once.
  * 3. A retry waits until the failed attempt can no longer start (see `ImportTargetRetryBackoff`).
  */
-import { ringPositionOf, slotOf } from '@torc/base/position';
+import { slotOfKey } from '@torc/base/position';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import type { BackpressurePromise } from '../key-sink.ts';
 import type { BatchConnection } from './batch-connection.ts';
@@ -223,8 +223,4 @@ export class RequestPipeline<Subject> {
     this.#failedSlots.clear();
     this.#retryableFailure = undefined;
   }
-}
-
-function slotOfKey(key: Uint8Array): number {
-  return slotOf(ringPositionOf(key, 0, key.length));
 }

@@ -7,7 +7,7 @@
  * writes are marked in turn. The markers that remain at the end are reported as skipped keys.
  */
 import { randomBytes } from 'node:crypto';
-import { ringPositionOf, slotOf } from '@torc/base/position';
+import { slotOfKey } from '@torc/base/position';
 import type { KeyValueParseEvent, RdbEvent, RdbKey } from '@torc/rdb/events';
 import { REDIS_7_4_RDB_VERSION } from '@torc/rdb/format';
 import { ValueReader } from '@torc/rdb/read/value-reader';
@@ -90,7 +90,7 @@ export class ReplayStore {
   async flushSlots(ranges: readonly SlotRange[]): Promise<void> {
     for await (const { db, names } of this.#keyPages()) {
       const flushed = names.filter((name) => {
-        const slot = slotOf(ringPositionOf(name, 0, name.length));
+        const slot = slotOfKey(name);
         return ranges.some(({ first, last }) => first <= slot && slot <= last);
       });
       for (const name of flushed) await this.#ask(db, ['DEL', name]);

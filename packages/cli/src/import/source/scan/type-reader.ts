@@ -214,10 +214,9 @@ class KeyReader {
       const byOwner = new Map<string, PendingEntry[]>();
       const readAtMs = Date.now();
       for (const [id, owner, idleMs, deliveries] of page) {
-        const entries = byOwner.get(textOfReply(owner)) ?? [];
+        const entries = byOwner.getOrInsert(textOfReply(owner), []);
         const deliveredAtMs = Number(idleMs) < 0 ? 0 : Math.max(0, readAtMs - Number(idleMs));
         entries.push({ id: idOf(id), deliveredAtMs, deliveries: BigInt(deliveries as number | bigint) });
-        byOwner.set(textOfReply(owner), entries);
       }
       for (const [owner, entries] of byOwner) {
         yield { kind: 'consumer', name: Buffer.from(owner, 'latin1'), seenAtMs: nowMs };
