@@ -12,22 +12,14 @@ import { parseReplicas } from '@torc/server/settings/replicas';
 import { InvalidArgumentError } from 'commander';
 import { repetitionWarning } from '../flags/repeated-flags.ts';
 import type { ResolvedSettings } from './resolve-settings.ts';
-import {
-  choiceSetting,
-  listSetting,
-  booleanSetting,
-  mapSettingToServerOption,
-  type Setting,
-  textSetting,
-  integerSetting,
-} from './setting.ts';
+import { choiceSetting, listSetting, booleanSetting, type Setting, textSetting, integerSetting } from './setting.ts';
 
 export const RING_MEMBER_SETTINGS: readonly Setting[] = [
   textSetting(
     'node',
     'name',
     'name of this node in the ring; used with --peers, --expect, --join or --standby',
-    mapSettingToServerOption('node'),
+    'node',
   ),
   listSetting(
     'peers',
@@ -37,7 +29,7 @@ export const RING_MEMBER_SETTINGS: readonly Setting[] = [
   booleanSetting(
     'bootstrap',
     'create the ring given by --peers or --expect if the data directory is new; has no effect otherwise',
-    mapSettingToServerOption('mayFound'),
+    'mayFound',
   ),
   {
     ...textSetting(
@@ -98,7 +90,7 @@ export const RING_MEMBER_SETTINGS: readonly Setting[] = [
     'create a ring of this many nodes, and wait for the others to join; requires --bootstrap',
     undefined,
     [1, MAX_MEMBERS],
-    mapSettingToServerOption('expect'),
+    'expect',
   ),
   textSetting(
     'join',
@@ -112,20 +104,16 @@ export const RING_MEMBER_SETTINGS: readonly Setting[] = [
   booleanSetting(
     'join-unlisted',
     'join the ring if this node is not listed in --peers, so that all nodes can share the same settings',
-    mapSettingToServerOption('joinsUnlisted'),
+    'joinsUnlisted',
   ),
-  booleanSetting(
-    'standby',
-    'wait until torc add or torc replace makes this node a member',
-    mapSettingToServerOption('standby'),
-  ),
+  booleanSetting('standby', 'wait until torc add or torc replace makes this node a member', 'standby'),
   {
     ...choiceSetting(
       'admit',
       'which nodes may join with --join: any node that authenticates, or only those added by torc add, torc replace or the autoscaler',
       'any',
       ['any', 'added'],
-      mapSettingToServerOption('admit'),
+      'admit',
     ),
     valueName: 'nodes',
   },
@@ -134,13 +122,13 @@ export const RING_MEMBER_SETTINGS: readonly Setting[] = [
     'port for connections from other members; defaults to --port plus 10000',
     undefined,
     [1, 65_535],
-    mapSettingToServerOption('peerPort'),
+    'peerPort',
   ),
   textSetting(
     'peer-secret-file',
     'file',
     'file of shared secrets that members use to authenticate each other, one per line',
-    mapSettingToServerOption('peerSecretFile'),
+    'peerSecretFile',
   ),
   {
     ...choiceSetting(
@@ -148,7 +136,7 @@ export const RING_MEMBER_SETTINGS: readonly Setting[] = [
       'whether peers must authenticate; use optional while adding the first secret or certificates to a running ring',
       'required',
       ['required', 'optional'],
-      mapSettingToServerOption('peerAuth'),
+      'peerAuth',
     ),
     valueName: 'need',
   },

@@ -3,7 +3,6 @@ import { DEFAULT_SENTINEL_NAME } from '@torc/server/serve-defaults';
 import { InvalidArgumentError } from 'commander';
 import {
   choiceSetting,
-  mapSettingToServerOption,
   type Setting,
   type StartOptions,
   textSetting,
@@ -39,28 +38,28 @@ export const REDIS_MODE_SETTINGS: readonly Setting[] = [
     'also act as a Sentinel on this port, with TLS if --tls-port is set; most Sentinel clients can use --port instead',
     undefined,
     [1, 65_535],
-    mapSettingToServerOption('sentinelPort'),
+    'sentinelPort',
   ),
   choiceSetting(
     'sentinel-minority',
     'what a node without a majority tells Sentinel clients: that the master is "down", or a node on its own side that will "serve" them, possibly with old data',
     'down',
     ['down', 'serve'],
-    (sentinelMinority) => ({ sentinelMinority }),
+    'sentinelMinority',
   ),
   choiceSetting(
     'sentinel-replica-role',
     'the answer to ROLE on a node that Sentinel lists as a replica; "auto" is "master" until a client asks any node for that list, and then "slave"',
     'auto',
     ['auto', 'master', 'slave'],
-    (sentinelReplicaRole) => ({ sentinelReplicaRole }),
+    'sentinelReplicaRole',
   ),
   choiceSetting(
     'client-scope',
     'whose connections CLIENT LIST and CLIENT KILL cover; with "auto", those of all members that answer, and a KILL that misses a member replies with an error; "ring" does nothing while a member is down, "reachable" omits such members silently, and "node" covers one node',
     'auto',
     ['auto', 'node', 'ring', 'reachable'],
-    (clientScope) => ({ clientScope }),
+    'clientScope',
   ),
 ];
 

@@ -9,7 +9,6 @@ import { parseHosts } from '../flags/host-list.ts';
 import {
   choiceSetting,
   integerSetting,
-  mapSettingToServerOption,
   optionalTextSetting,
   type Setting,
   type StartOptions,
@@ -38,7 +37,7 @@ export const CONNECTION_SETTINGS: readonly Setting[] = [
     'idle seconds before TCP keepalive probes are sent to a client; 0 disables them',
     DEFAULT_KEEPALIVE_SECONDS,
     [0, 32_767],
-    mapSettingToServerOption('keepaliveSeconds'),
+    'keepaliveSeconds',
   ),
   yesNoSetting(
     'protected-mode',
@@ -53,19 +52,14 @@ export const PROCESS_SETTINGS: readonly Setting[] = [
     'daemonize',
     'continue in the background once the node listens; the later log is lost without --logfile',
     'no',
-    mapSettingToServerOption('daemonizes'),
+    (daemonizes) => ({ daemonizes }),
   ),
-  optionalTextSetting(
-    'pidfile',
-    'file',
-    'write the process id to this file while the node runs',
-    mapSettingToServerOption('pidFile'),
-  ),
+  optionalTextSetting('pidfile', 'file', 'write the process id to this file while the node runs', 'pidFile'),
   optionalTextSetting(
     'logfile',
     'file',
     'append the log to this file instead of standard error; it can be rotated without a signal',
-    mapSettingToServerOption('logFile'),
+    'logFile',
   ),
 ];
 
@@ -115,7 +109,7 @@ function socketMode(text: string): StartOptions {
 
 /** Defines an integer setting that CONFIG SET can change while the node runs. */
 function runtimeSetting(name: RuntimeConfigName, about: string, defaultValue: number): Setting {
-  return integerSetting(name, about, defaultValue, runtimeConfigBounds(name), mapSettingToServerOption(name));
+  return integerSetting(name, about, defaultValue, runtimeConfigBounds(name), name);
 }
 
 function yesNoSetting(

@@ -95,20 +95,20 @@ export function trimAndUnquote(text: string): string {
   return (/^(["'])(.*)\1$/s.exec(trimmed)?.[2] ?? trimmed).trim();
 }
 
-/** Maps a parsed value to server options. */
-type Into<T> = (value: T) => StartOptions;
+/** Maps a parsed value to server options: a function, or the name of the option that takes the value unchanged. */
+type Into<T> = ((value: T) => StartOptions) | OptionName<T>;
+type OptionName<T> = {
+  [Name in keyof StartOptions]-?: [T] extends [StartOptions[Name]] ? Name : never;
+}[keyof StartOptions];
 
-/** Returns a function that maps a setting's parsed value, unchanged, to the server option `name`. */
-export function mapSettingToServerOption<Name extends keyof StartOptions>(
-  name: Name,
-): Into<NonNullable<StartOptions[Name]>> {
-  return (value) => ({ [name]: value });
+function optionsFor<T>(into: Into<T>, value: T): StartOptions {
+  return typeof into === 'function' ? into(value) : { [into]: value };
 }
 
 /** Stores the value unchanged in the engine option `name`. */
 export function mapSettingToStorageEngineOption<Name extends keyof EngineOptions>(
   name: Name,
-): Into<EngineOptions[Name]> {
+): (value: EngineOptions[Name]) => StartOptions {
   return (value) => ({ engine: { [name]: value } });
 }
 
@@ -127,7 +127,7 @@ function numeric(
   show: (n: number) => string,
 ): Numeric {
   return (name, about, given, bounds, into) => {
-    const read = (text: string): StartOptions => into(parse(text, ...bounds));
+    const read = (text: string): StartOptions => optionsFor(into, parse(text, ...bounds));
     const defaultValue = typeof given === 'number' ? show(given) : given;
     return { name, valueName, about, defaultValue, tomlType: 'number', normalize: trimAndUnquote, read };
   };
@@ -147,7 +147,7 @@ export function durationSetting(name: string, about: string, defaultValue: strin
     defaultValue,
     tomlType: 'number',
     normalize: trimAndUnquote,
-    read: (text) => into(parseDuration(text)),
+    read: (text) => optionsFor(into, parseDuration(text)),
   };
 }
 
@@ -161,7 +161,7 @@ export function durationOrOffSetting(
 ): Setting {
   return {
     ...durationSetting(name, about, defaultValue, into),
-    read: (text) => into(text.toLowerCase() === 'off' ? offMs : parseDuration(text)),
+    read: (text) => optionsFor(into, text.toLowerCase() === 'off' ? offMs : parseDuration(text)),
   };
 }
 
@@ -175,7 +175,7 @@ export function choiceSetting<const Name extends string>(
   const read = (text: string): StartOptions => {
     const chosen = choices.find((one) => one === text);
     if (chosen === undefined) throw new InvalidArgumentError(`Allowed choices are ${choices.join(', ')}.`);
-    return into(chosen);
+    return optionsFor(into, chosen);
   };
   const normalize = (typed: string): string => trimAndUnquote(typed).toLowerCase();
   return {
@@ -197,7 +197,7 @@ export function textSetting(name: string, valueName: string, about: string, into
     // Catches unescaped Windows paths: in TOML, "C:\torc" contains a tab and must be written "C:\\torc".
     if (/\p{Cc}/u.test(given))
       throw new InvalidArgumentError('the value contains a control character; in a TOML file, write \\ as \\\\.');
-    return rethrowAsArgumentError(() => into(given));
+    return rethrowAsArgumentError(() => optionsFor(into, given));
   };
   return { name, valueName, about, defaultValue: undefined, tomlType: 'none', normalize: trimAndUnquote, read };
 }
@@ -211,7 +211,7 @@ export function optionalTextSetting(name: string, valueName: string, about: stri
 /** Spaces and quotes are part of a secret; only trailing line breaks are stripped. */
 export function secretSetting(name: string, about: string, into: Into<string>): Setting {
   const normalize = (typed: string): string => typed.replace(/[\r\n]+$/, '');
-  const read = (given: string): StartOptions => (given === '' ? {} : into(given));
+  const read = (given: string): StartOptions => (given === '' ? {} : optionsFor(into, given));
   return {
     name,
     valueName: 'secret',
@@ -246,7 +246,7 @@ const SWITCHES: Readonly<Record<string, string>> = {
 export function booleanSetting(name: string, about: string, into: Into<boolean>): Setting {
   const read = (given: string): StartOptions => {
     if (given !== 'true' && given !== 'false') throw new InvalidArgumentError('expected true or false.');
-    return into(given === 'true');
+    return optionsFor(into, given === 'true');
   };
   const normalize = (typed: string): string => {
     const said = trimAndUnquote(typed).toLowerCase();

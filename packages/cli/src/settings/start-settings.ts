@@ -42,7 +42,6 @@ import {
   durationOrOffSetting,
   mapSettingToStorageEngineOption,
   booleanSetting,
-  mapSettingToServerOption,
   optionalTextSetting,
   trimAndUnquote,
   fractionSetting,
@@ -77,7 +76,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         'port for clients; 0 picks a free one, or with --tls-port or --unixsocket, none',
         DEFAULT_PORT,
         [0, 65_535],
-        mapSettingToServerOption('port'),
+        'port',
       ),
       {
         ...textSetting(
@@ -103,14 +102,14 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         'maximum number of client connections',
         DEFAULT_MAX_CONNECTIONS,
         [1, 1_000_000],
-        mapSettingToServerOption('maxConnections'),
+        'maxConnections',
       ),
       integerSetting(
         'connection-rate',
         'maximum new non-TLS connections per second; additional connections wait',
         DEFAULT_CONNECTION_RATE,
         [1, 1_000_000],
-        mapSettingToServerOption('connectionRate'),
+        'connectionRate',
       ),
       ...CONNECTION_SETTINGS,
       durationOrOffSetting(
@@ -118,14 +117,14 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         'reject a command with OVERLOADED once it has been queued this long; with off, commands wait and clients are slowed down',
         'off',
         0,
-        mapSettingToServerOption('latencyBudgetMs'),
+        'latencyBudgetMs',
       ),
       sizeSetting(
         'max-value-bytes',
         `maximum size of a value, up to ${sizeText(MAX_CONFIGURABLE_VALUE_BYTES)}`,
         DEFAULT_MAX_VALUE_BYTES,
         [1, MAX_CONFIGURABLE_VALUE_BYTES],
-        mapSettingToServerOption('maxValueBytes'),
+        'maxValueBytes',
       ),
       optionalTextSetting(
         'notify-keyspace-events',
@@ -134,25 +133,15 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         eventClasses,
       ),
       ...REDIS_MODE_SETTINGS,
-      booleanSetting(
-        'enable-debug-command',
-        'allow the DEBUG command, which is intended for tests',
-        mapSettingToServerOption('debugCommand'),
-      ),
-      choiceSetting('log-level', 'minimum level to log', 'info', LOG_LEVELS, mapSettingToServerOption('logLevel')),
-      choiceSetting(
-        'log-format',
-        'log format; pretty is human-readable',
-        'json',
-        LOG_FORMATS,
-        mapSettingToServerOption('logFormat'),
-      ),
+      booleanSetting('enable-debug-command', 'allow the DEBUG command, which is intended for tests', 'debugCommand'),
+      choiceSetting('log-level', 'minimum level to log', 'info', LOG_LEVELS, 'logLevel'),
+      choiceSetting('log-format', 'log format; pretty is human-readable', 'json', LOG_FORMATS, 'logFormat'),
       integerSetting(
         'http-port',
         'serve the HTTP interface on this port, as HTTPS if --tls-port is set; 0 picks a free one',
         undefined,
         [0, 65_535],
-        mapSettingToServerOption('httpPort'),
+        'httpPort',
       ),
       {
         ...textSetting(
@@ -168,7 +157,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         'serve /metrics, /health and /ready on this port; 0 picks a free one',
         undefined,
         [0, 65_535],
-        mapSettingToServerOption('metricsPort'),
+        'metricsPort',
       ),
       textSetting(
         'metrics-bind',
@@ -183,7 +172,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
       booleanSetting(
         'insecure',
         'allow listening on non-loopback addresses without authentication; only for isolated test networks',
-        mapSettingToServerOption('insecure'),
+        'insecure',
       ),
     ],
   },
@@ -195,12 +184,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
     title: 'Data',
     settings: [
       {
-        ...textSetting(
-          'data',
-          'directory',
-          'data directory; created if missing',
-          mapSettingToServerOption('dataDirectory'),
-        ),
+        ...textSetting('data', 'directory', 'data directory; created if missing', 'dataDirectory'),
         defaultValue: './data/node-1',
         // Quotes and spaces around a setting's value are normally stripped. Keep them if a directory with exactly that
         // name exists, because it may hold the node's data.
@@ -220,15 +204,11 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         [0, 64 * GIB],
         mapSettingToStorageEngineOption('reserveBytes'),
       ),
-      booleanSetting(
-        'salvage',
-        'open a damaged directory, dropping and reporting the damaged ranges',
-        mapSettingToServerOption('salvage'),
-      ),
+      booleanSetting('salvage', 'open a damaged directory, dropping and reporting the damaged ranges', 'salvage'),
       booleanSetting(
         'ignore-redis-files',
         'start in a new data directory although it holds an RDB or append-only file, which torc import can then load',
-        mapSettingToServerOption('ignoresRedisFiles'),
+        'ignoresRedisFiles',
       ),
     ],
   },
@@ -240,14 +220,14 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         'limit on the live data that a node stores on disk, not in memory; 0 means none; it holds for the whole ring, and a later CONFIG SET overrides it until this value changes',
         0,
         [0, MAX_BUDGET_BYTES],
-        mapSettingToServerOption('maxmemoryBytes'),
+        'maxmemoryBytes',
       ),
       choiceSetting(
         'maxmemory-policy',
         'which keys are evicted at --maxmemory, or before the disk fills; with noeviction, writes fail with OOM at --maxmemory',
         'noeviction',
         EVICTION_POLICIES,
-        mapSettingToServerOption('maxmemoryPolicy'),
+        'maxmemoryPolicy',
       ),
     ].map(withImplicitDefault),
   },
@@ -263,7 +243,7 @@ export const START_SETTINGS: readonly SettingGroup[] = [
           'what happens to commands such as GET and SET while no majority of their replicas is reachable; "serve" changes the default of --read-level and --write-level to sloppy, at which reads may be stale and writes are stored as hints',
           'refuse',
           NO_MAJORITY_POLICIES,
-          mapSettingToServerOption('withoutMajority'),
+          'withoutMajority',
         ),
       ),
       sizeSetting(
@@ -271,80 +251,80 @@ export const START_SETTINGS: readonly SettingGroup[] = [
         'memory limit for hints (writes that are waiting for a leader); at the limit new hints are rejected, and existing ones are kept',
         DEFAULT_HINT_POLICY.hintBytes,
         [MIB, 64 * GIB],
-        mapSettingToServerOption('hintBytes'),
+        'hintBytes',
       ),
       durationSetting(
         'hint-age',
         'reject new hints for a partition once its oldest hint has waited this long for a leader',
         `${DEFAULT_HINT_POLICY.hintAgeMs / HOUR_MS}h`,
-        mapSettingToServerOption('hintAgeMs'),
+        'hintAgeMs',
       ),
       durationSetting(
         'tombstone-grace',
         'minimum time that a ring keeps a tombstone; must be longer than any backward adjustment of a system clock',
         `${DEFAULT_HINT_POLICY.tombstoneGraceMs / HOUR_MS}h`,
-        mapSettingToServerOption('tombstoneGraceMs'),
+        'tombstoneGraceMs',
       ),
       durationOrOffSetting(
         'spare-after',
         'how long a member may be down before other nodes temporarily take over its replicas; off disables this',
         `${DEFAULT_MOVE_TO_SPARE_NODE_DELAY_MS / 1000}s`,
         Number.POSITIVE_INFINITY,
-        mapSettingToServerOption('spareAfterMs'),
+        'spareAfterMs',
       ),
       textSetting(
         'autoscale',
         'file',
         'autoscaler policy file, which makes this member eligible to run the autoscaler; irreversibly upgrades the stored ring topology to format version 4',
-        mapSettingToServerOption('policyFile'),
+        'policyFile',
       ),
       choiceSetting(
         'leader-placement',
         'where leaders are placed; "follow-clients" moves leaders to the node that receives nearly all client commands, if there is one, and "spread" always distributes them over the ring',
         'follow-clients',
         LEADER_PLACEMENT_POLICIES,
-        mapSettingToServerOption('leaderPlacement'),
+        'leaderPlacement',
       ),
       choiceSetting(
         'multi-over-slots',
         'how to run commands and transactions whose keys are in different slots or databases; "atomic" runs them atomically, "each" gives that up for speed and splits MSET, MGET, DEL and the like, and a MULTI of simple reads and writes, and "refuse" splits those commands and rejects everything else, as Redis Cluster does',
         DEFAULT_CROSS_SLOT_TRANSACTION_MODE,
         CROSS_SLOT_TRANSACTION_MODES,
-        mapSettingToServerOption('multiOverSlots'),
+        'multiOverSlots',
       ),
       choiceSetting(
         'redirect',
         'how a node handles a command for a slot that it has no replica of; "off" forwards the command, and "moved" replies with MOVED, which only Redis Cluster clients follow',
         'off',
         SLOT_REDIRECT_MODES,
-        mapSettingToServerOption('redirect'),
+        'redirect',
       ),
       choiceSetting(
         'key-scope',
         'which keys DBSIZE, KEYS, SCAN and RANDOMKEY cover; "node" limits them to the partitions that this node leads, and PUBSUB and keyspace events to this node, for clients that query every master',
         'ring',
         KEY_SCAN_SCOPES,
-        mapSettingToServerOption('keyScope'),
+        'keyScope',
       ),
       textSetting(
         'dc',
         'name',
         'data centre of this node; like --rack, --host-label and --weight, it is for ring members, and must match any entry of this node in --peers',
-        mapSettingToServerOption('dc'),
+        'dc',
       ),
-      textSetting('rack', 'name', 'rack of this node', mapSettingToServerOption('rack')),
+      textSetting('rack', 'name', 'rack of this node', 'rack'),
       textSetting(
         'host-label',
         'name',
         'physical host of this node; two replicas of a key never share a host; defaults to the node name',
-        mapSettingToServerOption('hostLabel'),
+        'hostLabel',
       ),
       integerSetting(
         'weight',
         'share of the data that this node holds, relative to other nodes',
         undefined,
         [1, 65_535],
-        mapSettingToServerOption('weight'),
+        'weight',
       ),
     ],
   },
@@ -473,8 +453,8 @@ function eventClasses(letters: string): StartOptions {
 
 function levelSetting(access: 'read' | 'write'): Setting {
   const about = `consistency level of ${access}s through this node, as a name or a number of replicas, unless the call, the connection or the database has one; a database with siblings defaults to sloppy`;
-  const into = mapSettingToServerOption(`${access}Level`);
-  const read = (text: string): StartOptions => into(parseLevel(text.toLowerCase()));
+
+  const read = (text: string): StartOptions => ({ [`${access}Level`]: parseLevel(text.toLowerCase()) });
   return {
     ...textSetting(`${access}-level`, 'level', about, read),
     defaultValue: 'quorum',

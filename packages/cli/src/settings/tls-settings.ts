@@ -5,7 +5,6 @@ import { InvalidArgumentError } from 'commander';
 import {
   choiceSetting,
   booleanSetting,
-  mapSettingToServerOption,
   textSetting,
   integerSetting,
   type Setting,
@@ -18,18 +17,18 @@ export const TLS_SETTINGS: readonly Setting[] = [
     'TLS port for clients, in addition to --port; to accept only TLS, give both the same number or set --port 0',
     undefined,
     [0, 65_535],
-    mapSettingToServerOption('tlsPort'),
+    'tlsPort',
   ),
-  textSetting('tls-cert-file', 'file', 'certificate of this node, in PEM', mapSettingToServerOption('tlsCertFile')),
-  textSetting('tls-key-file', 'file', 'private key of this node', mapSettingToServerOption('tlsKeyFile')),
-  textSetting('tls-ca-cert-file', 'file', 'trusted CA certificates', mapSettingToServerOption('tlsCaCertFile')),
+  textSetting('tls-cert-file', 'file', 'certificate of this node, in PEM', 'tlsCertFile'),
+  textSetting('tls-key-file', 'file', 'private key of this node', 'tlsKeyFile'),
+  textSetting('tls-ca-cert-file', 'file', 'trusted CA certificates', 'tlsCaCertFile'),
   {
     ...choiceSetting(
       'tls-auth-clients',
       'whether clients need a certificate on the TLS port',
       'yes',
       ['yes', 'no', 'optional'],
-      mapSettingToServerOption('tlsAuthClients'),
+      'tlsAuthClients',
     ),
     valueName: 'need',
   },
@@ -54,20 +53,20 @@ export const TLS_SETTINGS: readonly Setting[] = [
   booleanSetting(
     'tls-cluster',
     'use mutual TLS between members; each certificate must contain the name of its node',
-    mapSettingToServerOption('tlsCluster'),
+    'tlsCluster',
   ),
   textSetting(
     'tls-cluster-ca-cert-file',
     'file',
     'CA certificates trusted for other members; defaults to --tls-ca-cert-file',
-    mapSettingToServerOption('tlsClusterCaCertFile'),
+    'tlsClusterCaCertFile',
   ),
   integerSetting(
     'tls-connection-rate',
     'maximum new TLS handshakes per second; additional clients wait',
     DEFAULT_TLS_CONNECTION_RATE,
     [1, 1_000_000],
-    mapSettingToServerOption('tlsConnectionRate'),
+    'tlsConnectionRate',
   ),
 ];
 

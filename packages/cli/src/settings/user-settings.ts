@@ -9,7 +9,6 @@ import type { ConfigEntry } from './config-file.ts';
 import {
   environmentVariableOf,
   listSetting,
-  mapSettingToServerOption,
   secretSetting,
   textSetting,
   type Setting,
@@ -21,7 +20,7 @@ export const USER_SETTINGS: readonly Setting[] = [
   secretSetting(
     'requirepass',
     'password of the default user; prefer the environment or a file, because flags are visible in ps',
-    mapSettingToServerOption('requirepass'),
+    'requirepass',
   ),
   textSetting(
     'requirepass-file',
@@ -29,13 +28,8 @@ export const USER_SETTINGS: readonly Setting[] = [
     'file that contains the password of the default user; overrides requirepass',
     (path) => ({ requirepass: readPasswordFile(path) }),
   ),
-  textSetting(
-    'aclfile',
-    'file',
-    'file of users and their permissions, in Redis ACL syntax',
-    mapSettingToServerOption('aclFile'),
-  ),
-  secretSetting('users', 'the lines of an ACL file, instead of --aclfile', mapSettingToServerOption('userLines')),
+  textSetting('aclfile', 'file', 'file of users and their permissions, in Redis ACL syntax', 'aclFile'),
+  secretSetting('users', 'the lines of an ACL file, instead of --aclfile', 'userLines'),
   {
     ...listSetting(
       'disable-commands',
