@@ -60,6 +60,15 @@ export function dataViewOf(bytes: Uint8Array): DataView {
   return new DataView(bytes.buffer, bytes.byteOffset, bytes.byteLength);
 }
 
+type NumberArray = Uint8Array | Int32Array | Uint32Array | Float64Array | BigUint64Array;
+
+/** Returns a copy of the array, extended with zeros to `length` elements. */
+export function enlarged<T extends NumberArray>(array: T, length: number): T {
+  const larger = new (array.constructor as new (length: number) => T)(length);
+  larger.set(array as never);
+  return larger;
+}
+
 /** Bytes copied per iteration of `copyBetweenDataViews`. */
 const STEP_BYTES = 16;
 

@@ -2,7 +2,7 @@
  * The memory of one write set's drafts (`draft.ts`): their splices in the order in which they were made, and the
  * buffers in which changed pages are assembled. Consecutive write sets reuse one journal.
  */
-import { dataViewOf } from '@torc/base/bytes';
+import { dataViewOf, enlarged } from '@torc/base/bytes';
 import { ByteRange } from '@torc/base/byte-range';
 import { Refusal } from '@torc/base/errors';
 
@@ -69,9 +69,7 @@ export class PageDraftSpliceJournal {
 
   #grow(sizeBytes: number): void {
     this.requireWithinLimit(sizeBytes);
-    const larger = new Uint8Array(Math.max(sizeBytes, 2 * this.bytes.length));
-    larger.set(this.bytes);
-    this.bytes = larger;
-    this.words = dataViewOf(larger);
+    this.bytes = enlarged(this.bytes, Math.max(sizeBytes, 2 * this.bytes.length));
+    this.words = dataViewOf(this.bytes);
   }
 }

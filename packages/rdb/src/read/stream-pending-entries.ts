@@ -2,6 +2,7 @@
  * The pending entries of one consumer group. A file lists their delivery times and counts first, and their consumers
  * afterwards, so the reader has to remember them. It keeps 33 bytes for each, up to a limit.
  */
+import { enlarged } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import { compareEntryIds } from '../entry-id.ts';
 import type { EntryId, PendingEntry } from '../events.ts';
@@ -34,11 +35,7 @@ export class StreamPendingEntries {
     this.#isComplete = this.#count < MAX_PENDING_ENTRIES;
     if (!this.#isComplete) return;
     const at = this.#count * COLUMNS;
-    if (at === this.#rows.length) {
-      const larger = new BigUint64Array(2 * at);
-      larger.set(this.#rows);
-      this.#rows = larger;
-    }
+    if (at === this.#rows.length) this.#rows = enlarged(this.#rows, 2 * at);
     this.#rows.set([id.ms, id.sequence, BigInt(Math.max(0, deliveredAtMs)), deliveries], at);
     this.#count += 1;
   }

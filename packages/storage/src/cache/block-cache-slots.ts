@@ -2,6 +2,7 @@
  * The slots of the block cache. Each holds a block with its table number and offset. The slots of a table are linked in
  * a list, so dropping a table touches no other slots. Metadata is kept in typed arrays to avoid an object per slot.
  */
+import { enlarged } from '@torc/base/bytes';
 const NONE = -1;
 const FIRST_SLOTS = 64;
 
@@ -28,20 +29,12 @@ export class BlockCacheSlots {
   grow(): void {
     const old = this.capacity;
     const slots = Math.max(FIRST_SLOTS, old * 2);
-    const tableNumbers = new Uint32Array(slots);
-    const offsets = new Float64Array(slots);
-    const next = new Int32Array(slots);
-    const previous = new Int32Array(slots);
-    tableNumbers.set(this.#tableNumbers);
-    offsets.set(this.#offsets);
-    next.set(this.#next);
-    previous.set(this.#previous);
-    for (let slot = old; slot < slots; slot += 1) next[slot] = slot + 1 < slots ? slot + 1 : this.#firstFree;
+    this.#tableNumbers = enlarged(this.#tableNumbers, slots);
+    this.#offsets = enlarged(this.#offsets, slots);
+    this.#next = enlarged(this.#next, slots);
+    this.#previous = enlarged(this.#previous, slots);
+    for (let slot = old; slot < slots; slot += 1) this.#next[slot] = slot + 1 < slots ? slot + 1 : this.#firstFree;
     for (let slot = old; slot < slots; slot += 1) this.#blocks.push(undefined);
-    this.#tableNumbers = tableNumbers;
-    this.#offsets = offsets;
-    this.#next = next;
-    this.#previous = previous;
     this.#firstFree = old;
   }
 

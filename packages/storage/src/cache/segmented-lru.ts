@@ -6,6 +6,7 @@
  *
  * Both segments are circular lists of cache slot numbers in typed arrays, with no object per block.
  */
+import { enlarged } from '@torc/base/bytes';
 
 /**
  * Maximum size of the protected segment (blocks that were read again after being cached), as a fraction of the cache's
@@ -41,18 +42,10 @@ export class SegmentedLru {
   /** Grows the arrays to `slots` slots. Call it before using a slot beyond the current capacity. */
   growTo(slots: number): void {
     const nodes = slots + FIRST_NODE;
-    const next = new Uint32Array(nodes);
-    const previous = new Uint32Array(nodes);
-    const segment = new Uint8Array(nodes);
-    const bytes = new Uint32Array(nodes);
-    next.set(this.#next);
-    previous.set(this.#previous);
-    segment.set(this.#segment);
-    bytes.set(this.#bytes);
-    this.#next = next;
-    this.#previous = previous;
-    this.#segment = segment;
-    this.#bytes = bytes;
+    this.#next = enlarged(this.#next, nodes);
+    this.#previous = enlarged(this.#previous, nodes);
+    this.#segment = enlarged(this.#segment, nodes);
+    this.#bytes = enlarged(this.#bytes, nodes);
   }
 
   add(slot: number, bytes: number): void {

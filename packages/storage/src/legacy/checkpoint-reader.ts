@@ -3,7 +3,7 @@
  * before it got its final name, so an invalid byte or a missing end frame is damage. These files are unrelated to
  * today's checkpoints, which are copies of a data directory (`../maintenance/checkpoint.ts`).
  */
-import { readU32 } from '@torc/base/bytes';
+import { enlarged, readU32 } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import type { Disk, DiskFile } from '@torc/base/ports/disk';
 import { readEntries, type EntrySink } from '../commit-log/entry.ts';
@@ -87,11 +87,7 @@ class CheckpointReader {
    * `#offset`.
    */
   #fill(start: number, end: number): void {
-    if (end > this.#bytes.length) {
-      const larger = new Uint8Array(end);
-      larger.set(this.#bytes.subarray(0, start));
-      this.#bytes = larger;
-    }
+    if (end > this.#bytes.length) this.#bytes = enlarged(this.#bytes, end);
     const read = this.#file.readNow(this.#bytes, start, end - start, this.#offset + start);
     if (read < end - start) this.#damaged('unexpected end of file');
   }

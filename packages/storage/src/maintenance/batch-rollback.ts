@@ -6,7 +6,7 @@
  * newest segment first. Only the first rejected batch needs that scan, because the memtable does keep copies once disk
  * space is low.
  */
-import { copyBytes, dataViewOf } from '@torc/base/bytes';
+import { copyBytes, dataViewOf, enlarged } from '@torc/base/bytes';
 import { DamageError, DiskError } from '@torc/base/errors';
 import { RecordPatchView } from '@torc/base/record/patch';
 import type { EntrySink } from '../commit-log/entry.ts';
@@ -143,10 +143,8 @@ class LoggedRecord {
 
   #reserve(sizeBytes: number): void {
     if (sizeBytes <= this.bytes.length) return;
-    const larger = new Uint8Array(Math.max(sizeBytes, 2 * this.bytes.length));
-    larger.set(this.bytes);
-    this.bytes = larger;
-    this.words = dataViewOf(larger);
+    this.bytes = enlarged(this.bytes, Math.max(sizeBytes, 2 * this.bytes.length));
+    this.words = dataViewOf(this.bytes);
   }
 }
 

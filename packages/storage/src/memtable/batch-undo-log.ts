@@ -6,6 +6,7 @@
  * is short. At other times, an undo restores the old records from the commit log.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
+import { enlarged } from '@torc/base/bytes';
 
 const FIRST_STEPS = 1024;
 
@@ -87,18 +88,12 @@ export class BatchUndoLog {
 
   #step(kind: number, ref: number, batch: number, recordBytes: number): void {
     const at = this.#end;
-    if (at === this.#steps.length) this.#grow();
+    if (at === this.#steps.length) this.#steps = enlarged(this.#steps, 2 * at);
     const steps = this.#steps;
     steps[at] = kind;
     steps[at + 1] = ref;
     steps[at + 2] = batch;
     steps[at + 3] = recordBytes;
     this.#end = at + STEP_WORDS;
-  }
-
-  #grow(): void {
-    const larger = new Uint32Array(this.#steps.length * 2);
-    larger.set(this.#steps);
-    this.#steps = larger;
   }
 }

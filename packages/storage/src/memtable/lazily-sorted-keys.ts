@@ -5,7 +5,7 @@
  *
  * A key is represented by the ref of any of its entries, because the key of an entry never changes.
  */
-import { readU32BigEndian } from '@torc/base/bytes';
+import { enlarged, readU32BigEndian } from '@torc/base/bytes';
 import { type Arena, offsetOfArenaRef } from './arena.ts';
 import { ENTRY_HEADER_BYTES, KEY_LENGTH_MASK } from './entry-layout.ts';
 
@@ -157,8 +157,6 @@ export class LazilySortedKeys {
 
   #grow(): void {
     // Allocating a typed array is slow, so small ones grow in large steps.
-    const added = new Uint32Array(Math.max(FIRST_CAPACITY, this.count * (this.count < RUN_KEYS ? 8 : 2)));
-    added.set(this.#added);
-    this.#added = added;
+    this.#added = enlarged(this.#added, Math.max(FIRST_CAPACITY, this.count * (this.count < RUN_KEYS ? 8 : 2)));
   }
 }

@@ -8,8 +8,9 @@
  * 3. A reader's own ranges are added when it closes, except those in which a value was written since its snapshot.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
-import { compareBytes, copyBytes, readU32, readU32BigEndian } from '@torc/base/bytes';
+import { compareBytes, readU32, readU32BigEndian } from '@torc/base/bytes';
 import { KEY_PREFIX_BYTES, readBucketFromKeyPrefix } from '../key.ts';
+import { KeyBuffer } from './key-buffer.ts';
 
 /** Shorter runs of deleted keys are only counted. */
 const MIN_RUN_KEYS = 8;
@@ -194,7 +195,7 @@ export class DeletedRangeReader {
   /** The key from which on the walk has seen only deleted keys, and their number. */
   #edge: Uint8Array | undefined;
   #count = 0;
-  readonly #lastKey = new ByteWriter(0);
+  readonly #lastKey = new KeyBuffer();
 
   constructor(owner: DeletedRanges, isReverse: boolean, scope: NamedKeys | undefined) {
     this.#owner = owner;
@@ -223,7 +224,7 @@ export class DeletedRangeReader {
     const ranges = list?.ranges ?? [];
     if (at < 0 || (ranges[at] as DeletedRange).serial > this.#serial) {
       if (this.#edge === undefined || this.#count >= RANGE_KEYS) this.#extendTo(copyOf(bytes, start, end));
-      else if (this.#count >= MIN_RANGE_KEYS) this.#noteLast(bytes, start, end);
+      else if (this.#count >= MIN_RANGE_KEYS) this.#lastKey.set(bytes, start, end);
       return undefined;
     }
     const [near, far, step] = this.#isReverse ? (['high', 'low', -1] as const) : (['low', 'high', 1] as const);
@@ -239,12 +240,6 @@ export class DeletedRangeReader {
   close(): void {
     this.endRun();
     this.#owner.close(this, this.#found);
-  }
-
-  #noteLast(bytes: Uint8Array, start: number, end: number): void {
-    this.#lastKey.end = 0;
-    this.#lastKey.grow(end - start);
-    copyBytes(bytes, start, end, this.#lastKey.bytes, 0);
   }
 
   #extendTo(key: Uint8Array): void {

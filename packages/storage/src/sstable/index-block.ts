@@ -10,7 +10,8 @@
  *
  * A separator is at or above the last key that its entry covers, and below the first key that the next entry covers.
  */
-import { compareBytes, copyBytes, readU32, readU53, writeU32, writeU53 } from '@torc/base/bytes';
+import { ByteWriter } from '@torc/base/byte-writer';
+import { compareBytes, readU32, readU53 } from '@torc/base/bytes';
 import type { BlockHandle } from './block-source.ts';
 
 const HANDLE_BYTES = 12;
@@ -23,51 +24,33 @@ export const TOP_INDEX_PARTITION_HANDLE_OFFSET: number = HANDLE_BYTES;
 const FIRST_BYTES = 16 * 1024;
 
 export class IndexBlockBuilder {
-  #bytes: Uint8Array = new Uint8Array(FIRST_BYTES);
-  #end = 0;
+  readonly #out = new ByteWriter(FIRST_BYTES);
   #offsets: number[] = [];
 
   /** Starts an entry. Call `handle` for each handle, then `separator`. */
   begin(): void {
-    this.#offsets.push(this.#end);
+    this.#offsets.push(this.#out.end);
   }
 
   handle(handle: BlockHandle): void {
-    this.#grow(HANDLE_BYTES);
-    writeU53(this.#bytes, this.#end, handle.offset);
-    writeU32(this.#bytes, this.#end + 8, handle.storedBytes);
-    this.#end += HANDLE_BYTES;
+    this.#out.u53(handle.offset);
+    this.#out.u32(handle.storedBytes);
   }
 
   separator(bytes: Uint8Array, start: number, end: number): void {
-    this.#grow(end - start);
-    copyBytes(bytes, start, end, this.#bytes, this.#end);
-    this.#end += end - start;
+    this.#out.raw(bytes.subarray(start, end));
   }
 
   /** Completes the block and returns a view of it, which is valid until the builder is used again. */
   finish(): Uint8Array {
-    this.#grow(4 * this.#offsets.length + 4);
-    let at = this.#end;
-    for (const offset of this.#offsets) {
-      writeU32(this.#bytes, at, offset);
-      at += 4;
-    }
-    writeU32(this.#bytes, at, this.#offsets.length);
-    return this.#bytes.subarray(0, at + 4);
+    for (const offset of this.#offsets) this.#out.u32(offset);
+    this.#out.u32(this.#offsets.length);
+    return this.#out.written;
   }
 
   clear(): void {
-    this.#end = 0;
+    this.#out.end = 0;
     this.#offsets = [];
-  }
-
-  #grow(by: number): void {
-    const needed = this.#end + by;
-    if (needed <= this.#bytes.length) return;
-    const larger = new Uint8Array(Math.max(needed, this.#bytes.length * 2));
-    copyBytes(this.#bytes, 0, this.#end, larger, 0);
-    this.#bytes = larger;
   }
 }
 

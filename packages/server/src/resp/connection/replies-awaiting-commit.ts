@@ -5,6 +5,7 @@
  * A standalone node has at most two outstanding batches: the one being synced and the one being filled. A leader can
  * have more, depending on how far its followers lag.
  */
+import { enlarged } from '@torc/base/bytes';
 
 const COMPACT_THRESHOLD = 64;
 const NO_FLAGS = new Uint8Array(0);
@@ -139,11 +140,8 @@ export class RepliesAwaitingCommit {
   }
 
   #addFlag(isRead: boolean): void {
-    if (this.#flagCount === this.#isRead.length) {
-      const larger = new Uint8Array(Math.max(16, 2 * this.#flagCount));
-      larger.set(this.#isRead);
-      this.#isRead = larger;
-    }
+    if (this.#flagCount === this.#isRead.length)
+      this.#isRead = enlarged(this.#isRead, Math.max(16, 2 * this.#flagCount));
     this.#isRead[this.#flagCount] = isRead ? 1 : 0;
     this.#flagCount += 1;
   }
