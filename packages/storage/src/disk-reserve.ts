@@ -143,11 +143,7 @@ export class DiskReserve {
 
   /** Takes back what a start has spent of the last part, as far as there is space. */
   restoreLastPart(): void {
-    try {
-      if (this.#keptBytes > 0) this.#extendTo(this.#keptBytes);
-    } catch (error) {
-      if (!(error instanceof DiskError)) throw error;
-    }
+    if (this.#keptBytes > 0) fallbackOn([DiskError], undefined, () => this.#extendTo(this.#keptBytes));
   }
 
   /** Frees half of the last part too, for a caller that is about to free much more. */

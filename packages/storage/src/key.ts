@@ -138,6 +138,17 @@ export function keyPrefixAsNumber(bytes: Uint8Array, at: number): number {
   return readBucketFromKeyPrefix(bytes, at) * 2 ** 32 + readU32BigEndian(bytes, at + 2);
 }
 
+/**
+ * Like `keyPrefixAsNumber`, for a bound or an index separator, which may be shorter than a prefix. It is then padded
+ * with zeros, and still sorts between the two blocks that it separates.
+ */
+export function paddedKeyPrefixAsNumber(key: Uint8Array, start = 0, end: number = key.length): number {
+  if (end - start >= KEY_PREFIX_BYTES) return keyPrefixAsNumber(key, start);
+  const padded = new Uint8Array(KEY_PREFIX_BYTES);
+  padded.set(key.subarray(start, end));
+  return keyPrefixAsNumber(padded, 0);
+}
+
 export function readBucketFromKeyPrefix(key: Uint8Array, at: number): number {
   return ((key[at] as number) << 8) | (key[at + 1] as number);
 }

@@ -12,7 +12,7 @@ import type { PendingKeyCountChange } from '../compaction/key-count-changes.ts';
 import { mergePartsOf } from '../compaction/merge-parts.ts';
 import { LowGarbageTables } from '../compaction/table-shrink.ts';
 import { raiseStamp, type TombstonePurgeRule } from '../compaction/purge-rule.ts';
-import { OverwrittenBytesEstimator } from '../compaction/overwritten-bytes.ts';
+import { OverwrittenBytesEstimator, uncompressedTableBytes } from '../compaction/overwritten-bytes.ts';
 import { estimateLiveBytes } from '../compaction/range-size.ts';
 import { planCompaction, planConcurrentMerge, type CompactionPlan } from '../compaction/planner.ts';
 import { tierBacklogOf } from '../compaction/wide-tiers.ts';
@@ -22,7 +22,7 @@ import type { ManifestTable, VersionEdit } from '../manifest/edit.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { isRangeMarkedDamagedOrIgnored, unionWithRange, coversKeyInterval } from '../version/key-ranges.ts';
 import { tableNumbers } from '../sstable/names.ts';
-import type { LiveTable, SortedRun } from '../version/version.ts';
+import { type LiveTable, type SortedRun, sumTableMeta } from '../version/version.ts';
 import type { Flusher } from './flusher.ts';
 import { compactionRateLimit } from './job-rate-limits.ts';
 import { MergeJobs } from './merge-jobs.ts';
@@ -490,9 +490,8 @@ export class Compactor {
    */
   async markDamage(error: DamageError): Promise<boolean> {
     const number = tableNumbers([error.path])[0];
-    if (number === undefined) return false;
-    const range = this.#context.damagedRange(number, error.offset);
-    if (range === undefined) return false;
+    const range = this.rangeOfDamage(error);
+    if (number === undefined || range === undefined) return false;
     return this.exclusively(() => this.markDamaged(number, range));
   }
 
@@ -528,13 +527,8 @@ function isUndamaged({ placed }: LiveTable): boolean {
  * never larger than the uncompressed input, and every output table but the last holds at least `tableBytes`.
  */
 function maxOutputs({ inputs }: CompactionPlan, tableBytes: number): number {
-  let bytes = 0;
-  for (const { tables } of inputs) {
-    for (const {
-      placed: { meta },
-    } of tables)
-      bytes += meta.fileBytes + meta.keyBytes + meta.recordBytes;
-  }
+  const tables = inputs.flatMap((run) => run.tables);
+  const bytes = sumTableMeta(tables, (meta) => meta.fileBytes + uncompressedTableBytes(meta));
   return 4 + 2 * Math.ceil(bytes / tableBytes);
 }
 

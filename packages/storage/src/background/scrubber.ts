@@ -7,15 +7,14 @@
  * checked because of a disk error or a worker thread failure, that failure is counted, and the next round retries the
  * table. After `stop`, no check starts and no damage is marked.
  */
-import { DamageError, DiskError, ExecutorError, Refusal } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
 import type { DamagedBlock } from '../inspect/table-check.ts';
 import type { ScrubJob, ScrubResult } from '../jobs/job-codec.ts';
-import type { KeyRange } from '../key.ts';
 import { keyRangeOfTable } from '../sstable/table-blocks.ts';
 import type { LiveTable } from '../version/version.ts';
 import { isRangeMarkedDamagedOrIgnored } from '../version/key-ranges.ts';
-import type { BackgroundContext } from './background-context.ts';
+import { type BackgroundContext, isStorageFailure } from './background-context.ts';
+import type { Compactor } from './compactor.ts';
 
 /** Delay before the scrubber's first pass over the tables, to avoid adding load during startup. */
 export const SCRUB_START_DELAY_MS = 60_000;
@@ -23,10 +22,7 @@ export const SCRUB_START_DELAY_MS = 60_000;
 export const SCRUB_PAUSE_MS = 3_600_000;
 
 /** The part of the compactor that a scrub uses. */
-export interface DamageRecorder {
-  exclusively<T>(work: () => Promise<T>): Promise<T>;
-  markDamaged(number: number, range: KeyRange): Promise<boolean>;
-}
+export type DamageRecorder = Pick<Compactor, 'exclusively' | 'markDamaged'>;
 
 /** Scrub totals since the engine opened. */
 export interface ScrubReport {
@@ -58,11 +54,7 @@ export class Scrubber {
   #timer: Timer | undefined;
   #isStopped = false;
   #steps = 0;
-  #rounds = 0;
-  #tables = 0;
-  #blocks = 0;
-  #bytes = 0;
-  #failures = 0;
+  readonly #totals = { rounds: 0, tables: 0, blocks: 0, bytes: 0, failures: 0 };
 
   constructor(context: BackgroundContext, marker: DamageRecorder) {
     this.#context = context;
@@ -71,14 +63,7 @@ export class Scrubber {
   }
 
   get report(): ScrubReport {
-    return {
-      rounds: this.#rounds,
-      tables: this.#tables,
-      blocks: this.#blocks,
-      bytes: this.#bytes,
-      damagedBlocks: this.#damagedBlocks.size,
-      failures: this.#failures,
-    };
+    return { ...this.#totals, damagedBlocks: this.#damagedBlocks.size };
   }
 
   /**
@@ -110,7 +95,7 @@ export class Scrubber {
     const { clock, options, inBackground } = this.#context;
     this.#timer?.cancel();
     if (this.#isStopped || options.scrubBytesPerSecond === 0) return;
-    this.#timer = clock.setTimer(delayMs, () => inBackground(this.scrubAll().then(ignore)));
+    this.#timer = clock.setTimer(delayMs, () => inBackground(this.scrubAll().then(() => {})));
   }
 
   async #round(): Promise<ScrubReport> {
@@ -132,7 +117,7 @@ export class Scrubber {
       }
     }
     if (!this.#isOver()) {
-      this.#rounds += 1;
+      this.#totals.rounds += 1;
       probe.reached('scrub-round-ended');
     }
     return this.report;
@@ -177,15 +162,15 @@ export class Scrubber {
         (share) => control.setRate('scrub', Math.ceil(share * job.bytesPerSecond)),
         () => control.runReadOnly<ScrubResult>('scrub', job),
       );
-      this.#tables += 1;
-      this.#blocks += blocks;
-      this.#bytes += bytes;
-      this.#failures += unreadable;
+      this.#totals.tables += 1;
+      this.#totals.blocks += blocks;
+      this.#totals.bytes += bytes;
+      this.#totals.failures += unreadable;
       for (const block of damaged) await this.#recordDamage(number, block);
     } catch (error) {
-      if (!isStorageError(error)) throw error;
+      if (!isStorageFailure(error)) throw error;
       if (this.#isOver()) return;
-      this.#failures += 1;
+      this.#totals.failures += 1;
       probe.reached('scrub-failed');
     }
   }
@@ -208,14 +193,3 @@ export class Scrubber {
     return this.#isStopped || this.#context.isClosed();
   }
 }
-
-function isStorageError(error: unknown): boolean {
-  return (
-    error instanceof DiskError ||
-    error instanceof DamageError ||
-    error instanceof ExecutorError ||
-    error instanceof Refusal
-  );
-}
-
-function ignore(): void {}

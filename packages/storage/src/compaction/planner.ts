@@ -261,7 +261,7 @@ function planStep(
   ];
   return {
     why: 'bottom',
-    inputs: inputs.map((run) => within(run, range)).filter(hasTables),
+    inputs: inputs.map((run) => within(run, range)).filter(({ tables }) => tables.length > 0),
     range,
     atBottom: true,
     outputRank: 0,
@@ -367,10 +367,6 @@ function within(run: SortedRun, range: KeyRange): SortedRun {
 
 function isUndamaged(run: SortedRun): boolean {
   return run.tables.every(({ placed }) => placed.damaged.length === 0);
-}
-
-function hasTables(run: SortedRun): boolean {
-  return run.tables.length > 0;
 }
 
 /**

@@ -9,7 +9,7 @@
 import { latin1Text } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
 import { isKeyInRanges } from '../version/version.ts';
-import { type EngineKey, KEY_PREFIX_BYTES, type KeyRange, writeKeyPrefix } from '../key.ts';
+import { encodeKey, type EngineKey, type KeyRange } from '../key.ts';
 
 export class WriteBarrierDuringKeyRemoval {
   readonly #keys = new Set<string>();
@@ -60,9 +60,7 @@ export class WriteBarrierDuringKeyRemoval {
   }
 
   has(key: EngineKey): boolean {
-    const bytes = new Uint8Array(KEY_PREFIX_BYTES + key.end - key.start);
-    writeKeyPrefix(bytes, 0, key.bucket, key.position);
-    bytes.set(key.bytes.subarray(key.start, key.end), KEY_PREFIX_BYTES);
+    const bytes = encodeKey(key.bucket, key.position, key.bytes.subarray(key.start, key.end));
     if (this.#range !== undefined && isKeyInRanges([this.#range], bytes, 0, bytes.length)) return true;
     return this.#keys.has(latin1Text(bytes));
   }

@@ -6,12 +6,12 @@
  * expires. It is then read once in full, and afterwards only in blocks with newly expired values.
  */
 import { DamageError } from '@torc/base/errors';
-import { KEY_PREFIX_BYTES, type KeyRange, keyPrefixAsNumber } from '../key.ts';
+import { type KeyRange, paddedKeyPrefixAsNumber } from '../key.ts';
 import type { BlockStore } from '../read/block-store.ts';
 import { BlockCursor } from '../sstable/block-cursor.ts';
 import { ObsoleteBlockDetector } from '../sstable/obsolete-block-detector.ts';
 import {
-  readBlockHandleSize,
+  readBlockHandle,
   readBlockHandleOffset,
   INDEX_ENTRY_BYTES,
   indexEntryCount,
@@ -84,8 +84,9 @@ export class TableExpiryTracker {
       if (!isDue(seconds[block] as number, search.cutoffMs)) continue;
       const before =
         block === 0 ? this.#keyBefore(partition) : indexSeparatorKeyAt(index, count, block - 1, INDEX_ENTRY_BYTES);
+      const last = indexSeparatorKeyAt(index, count, block, INDEX_ENTRY_BYTES);
       const isWanted =
-        search.owns(prefixOf(before), prefixOf(indexSeparatorKeyAt(index, count, block, INDEX_ENTRY_BYTES))) &&
+        search.owns(paddedKeyPrefixAsNumber(before), paddedKeyPrefixAsNumber(last)) &&
         !inHoles.hasBlock(index, partition, block);
       const found = new ExpiredKeyCollector(search);
       if (isWanted) await this.#searchBlock(index, indexEntryAt(index, count, block), cursor, found);
@@ -140,11 +141,7 @@ export class TableExpiryTracker {
    */
   async #read(index: Uint8Array, handleAt: number, type: number, use: (block: Uint8Array) => void): Promise<void> {
     const owner = this.#table;
-    const handle = {
-      offset: readBlockHandleOffset(index, handleAt),
-      storedBytes: readBlockHandleSize(index, handleAt),
-      type,
-    };
+    const handle = readBlockHandle(index, handleAt, type);
     try {
       owner.requireInside(handle);
       use(this.#blocks.uncached.peek(owner, handle) ?? (await this.#blocks.loadLater({ owner, handle })));
@@ -160,14 +157,4 @@ function secondsOf(timeMs: number): number {
 
 function isDue(seconds: number, cutoffMs: number): boolean {
   return seconds !== NEVER && seconds * 1000 <= cutoffMs;
-}
-
-/**
- * Returns the key prefix (bucket and ring position) of an index separator, as a number. A separator may be shorter than
- * a prefix. It is then padded with zeros, and still sorts between the two blocks that it separates.
- */
-function prefixOf(separator: Uint8Array): number {
-  const padded = new Uint8Array(KEY_PREFIX_BYTES);
-  padded.set(separator.subarray(0, KEY_PREFIX_BYTES));
-  return keyPrefixAsNumber(padded, 0);
 }

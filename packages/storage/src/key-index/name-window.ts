@@ -13,6 +13,7 @@ import type { BlockStore } from '../read/block-store.ts';
 import { BoundedCursor } from '../read/bounded-cursor.ts';
 import { successorKey } from '../sstable/separators.ts';
 import { TableCursor } from '../sstable/table-cursor.ts';
+import { isBelow } from '../version/key-ranges.ts';
 import { type LiveTable, sumTableMeta } from '../version/version.ts';
 import { type NameRange, type NameScope, tableFilterOf } from './name-range.ts';
 
@@ -182,11 +183,6 @@ export class NameWindows {
   clear(db: number): void {
     if (this.#windows.length > 0) this.#windows = this.#windows.filter((window) => window.db !== db);
   }
-}
-
-/** An undefined bound is above all names. */
-function isBelow(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
-  return a !== undefined && (b === undefined || compareKeys(a, b) < 0);
 }
 
 function compareEntries({ bytes: a }: WindowEntry, { bytes: b }: WindowEntry): number {

@@ -9,7 +9,7 @@
  * checkpoint can therefore be recognized until it is first opened.
  */
 import { readU32 } from '@torc/base/bytes';
-import { DamageError, DiskError, Refusal } from '@torc/base/errors';
+import { DamageError, DiskError, fallbackOn, Refusal } from '@torc/base/errors';
 import type { Disk } from '@torc/base/ports/disk';
 import type { CleanShutdownMarker } from '../commit-log/clean-shutdown-marker.ts';
 import { FILE_HEADER_BYTES, FRAME_TYPE_CLEAN_SHUTDOWN, FRAME_HEADER_BYTES, sealFrame } from '../commit-log/frame.ts';
@@ -82,14 +82,10 @@ export async function writeCheckpoint(
 /** Whether the directory is a checkpoint, or a copy of one, that no engine has opened yet. Writes nothing. */
 export function isCheckpoint(ports: LogFilePorts): boolean {
   if (manifestNumbers(ports.disk.list('')).at(-1) !== CHECKPOINT_MANIFEST) return false;
-  try {
-    return recoverManifest(ports, new StartupDamagePolicy(false)).contents.cleanEnd !== undefined;
-  } catch (error) {
-    // If the manifest is damaged, report that this is not a checkpoint. The damage itself is reported later, when the
-    // engine opens the directory.
-    if (!(error instanceof DamageError)) throw error;
-    return false;
-  }
+  const cleanEndOf = (): unknown => recoverManifest(ports, new StartupDamagePolicy(false)).contents.cleanEnd;
+  // If the manifest is damaged, report that this is not a checkpoint. The damage itself is reported later, when the
+  // engine opens the directory.
+  return fallbackOn([DamageError], undefined, cleanEndOf) !== undefined;
 }
 
 /**

@@ -2,7 +2,6 @@
 import { offsetOfArenaRef } from './arena.ts';
 import { entryBytes } from './entry-layout.ts';
 import type { Memtable } from './memtable.ts';
-import { INDEX_KEY_RANGES_PER_BUCKET } from './ordered-key-index.ts';
 
 /** The maximum number of entries that are read in each bucket. */
 const SAMPLES = 256;
@@ -30,18 +29,8 @@ export function estimateBucketSizes(memtable: Memtable): Map<number, BucketSize>
 }
 
 function sample(memtable: Memtable, bucket: number): BucketSize & { readonly isExact: boolean } {
-  const parts = Array.from({ length: INDEX_KEY_RANGES_PER_BUCKET }, (_, part) =>
-    memtable.orderedKeys.get(bucket, part),
-  ).filter((keys) => keys !== undefined);
-  const keyCount = parts.reduce((sum, { count }) => sum + count, 0);
-  const stride = Math.ceil(keyCount / SAMPLES);
-  let [bytes, at] = [0, 0];
-  for (const keys of parts) {
-    for (; at < keys.count; at += stride) {
-      const ref = memtable.newestOf(keys.addedAt(at));
-      bytes += stride * entryBytes(memtable.bytesOf(ref), offsetOfArenaRef(ref));
-    }
-    at -= keys.count;
-  }
-  return { keys: keyCount, bytes, isExact: stride <= 1 };
+  const { refs, stride, keyCount } = memtable.orderedKeys.sample(bucket, SAMPLES);
+  const newest = refs.map((ref) => memtable.newestOf(ref));
+  const bytes = newest.reduce((sum, ref) => sum + entryBytes(memtable.bytesOf(ref), offsetOfArenaRef(ref)), 0);
+  return { keys: keyCount, bytes: stride * bytes, isExact: stride <= 1 };
 }

@@ -70,6 +70,20 @@ export class OrderedKeyIndex {
     return keys;
   }
 
+  /** Returns the refs of at most `maxCount` keys of the bucket: every `stride`th one. */
+  sample(bucket: number, maxCount: number): { refs: number[]; stride: number; keyCount: number } {
+    const parts = this.#parts.get(bucket)?.filter((keys) => keys !== undefined) ?? [];
+    const keyCount = parts.reduce((sum, { count }) => sum + count, 0);
+    const stride = Math.ceil(keyCount / maxCount);
+    const refs: number[] = [];
+    let at = 0;
+    for (const keys of parts) {
+      for (; at < keys.count; at += stride) refs.push(keys.addedAt(at));
+      at -= keys.count;
+    }
+    return { refs, stride, keyCount };
+  }
+
   /** Removes the key that was last added at a position's part, whose write is being undone. */
   removeLast(bucket: number, position: number): void {
     this.at(bucket, position).removeLast();

@@ -12,6 +12,7 @@ import {
   type CursorResultCode,
 } from '../cursor.ts';
 import type { KeyRange } from '../key.ts';
+import { subtractRanges } from '../version/key-ranges.ts';
 import type { KeyBuffer } from './key-buffer.ts';
 import { NO_PENDING_CURSOR_CALL, InterruptedCursorCall } from './interrupted-cursor-call.ts';
 
@@ -34,7 +35,7 @@ export class BoundedCursor implements Cursor {
    */
   constructor(inner: Cursor, range: KeyRange, holes: readonly KeyRange[]) {
     this.#inner = inner;
-    this.#windows = windowsOf(range, holes);
+    this.#windows = subtractRanges(holes, range);
   }
 
   get keyBytes(): Uint8Array {
@@ -132,25 +133,4 @@ function isOver(window: KeyRange | undefined, bytes: Uint8Array, start: number, 
 
 function compareKey(bytes: Uint8Array, start: number, end: number, other: Uint8Array): number {
   return compareBytes(bytes, start, end, other, 0, other.length);
-}
-
-function isBelow(a: Uint8Array, b: Uint8Array | undefined): boolean {
-  return b === undefined || compareKey(a, 0, a.length, b) < 0;
-}
-
-/**
- * Returns the parts of `range` that lie outside all ranges in `holes`. The results are sorted, disjoint and non-empty.
- */
-function windowsOf(range: KeyRange, holes: readonly KeyRange[]): KeyRange[] {
-  const windows: KeyRange[] = [];
-  let from: Uint8Array = range.from;
-  for (const hole of holes) {
-    if (hole.to !== undefined && !isBelow(from, hole.to)) continue;
-    if (!isBelow(hole.from, range.to)) break;
-    if (isBelow(from, hole.from)) windows.push({ from, to: hole.from });
-    if (hole.to === undefined) return windows;
-    from = hole.to;
-  }
-  if (isBelow(from, range.to)) windows.push(range.to === undefined ? { from } : { from, to: range.to });
-  return windows;
 }

@@ -25,7 +25,7 @@ import {
   type CursorResultCode,
   CURSOR_NEEDS_DISK_READ,
 } from '../cursor.ts';
-import { KEY_PREFIX_BYTES, keyPrefixAsNumber } from '../key.ts';
+import { paddedKeyPrefixAsNumber } from '../key.ts';
 import type { KeyBuffer } from './key-buffer.ts';
 import { NO_PENDING_CURSOR_CALL, InterruptedCursorCall } from './interrupted-cursor-call.ts';
 
@@ -59,7 +59,7 @@ class Source {
     if (this.keyBytes !== keyBytes) this.keyBytes = keyBytes;
     this.keyStart = keyStart;
     this.keyEnd = keyEnd;
-    return prefixOf(keyBytes, keyStart, keyEnd);
+    return paddedKeyPrefixAsNumber(keyBytes, keyStart, keyEnd);
   }
 }
 
@@ -238,14 +238,6 @@ export class MergeCursor implements Cursor {
     this.recordEnd = cursor.recordEnd;
     return CURSOR_AT_ENTRY;
   }
-}
-
-/** Returns the key's prefix as a number, padding a shorter key with zeros. */
-function prefixOf(key: Uint8Array, start: number, end: number): number {
-  if (end - start >= KEY_PREFIX_BYTES) return keyPrefixAsNumber(key, start);
-  const padded = new Uint8Array(KEY_PREFIX_BYTES);
-  padded.set(key.subarray(start, end));
-  return keyPrefixAsNumber(padded, 0);
 }
 
 function compareKeys(a: Source, b: Source): number {

@@ -4,12 +4,10 @@
  */
 import type { EngineParts } from '../engine-parts.ts';
 import { compareKeys, type KeyRange, readBucketFromKeyPrefix } from '../key.ts';
-import { offsetOfArenaRef } from '../memtable/arena.ts';
-import { entryKeyBytes } from '../memtable/entry-layout.ts';
 import type { Memtable } from '../memtable/memtable.ts';
-import { INDEX_KEY_RANGES_PER_BUCKET } from '../memtable/ordered-key-index.ts';
 import { indexLowerBound, TOP_INDEX_ENTRY_BYTES } from '../sstable/index-block.ts';
 import { indexSeparatorKeyAt } from '../sstable/separators.ts';
+import { isBelow, overlapsKeyInterval } from '../version/key-ranges.ts';
 import type { LiveTable } from '../version/version.ts';
 
 /** The maximum number of keys that are taken from each memtable, and the approximate number from all tables. */
@@ -49,29 +47,17 @@ export function splitBucket(
 }
 
 function memtablePoints(memtable: Memtable, bucket: number): Point[] {
-  const parts = Array.from({ length: INDEX_KEY_RANGES_PER_BUCKET }, (_, part) =>
-    memtable.orderedKeys.get(bucket, part),
-  ).filter((keys) => keys !== undefined);
-  const weight = Math.ceil(parts.reduce((sum, { count }) => sum + count, 0) / SAMPLES);
-  const points: Point[] = [];
-  let at = 0;
-  for (const keys of parts) {
-    for (; at < keys.count; at += weight) {
-      const ref = keys.addedAt(at);
-      const [bytes, start] = [memtable.bytesOf(ref), memtable.keyAt(ref)];
-      points.push({ key: bytes.slice(start, start + entryKeyBytes(bytes, offsetOfArenaRef(ref))), weight });
-    }
-    at -= keys.count;
-  }
-  return points;
+  const { refs, stride } = memtable.orderedKeys.sample(bucket, SAMPLES);
+  return refs.map((ref) => ({
+    key: memtable.bytesOf(ref).slice(memtable.keyAt(ref), memtable.recordAt(ref)),
+    weight: stride,
+  }));
 }
 
 /** Takes the ends of index partitions, and assumes that those of one table have equally many entries. */
-function tablePoints(all: readonly LiveTable[], { from, to }: KeyRange): Point[] {
-  const isBelowEnd = (key: Uint8Array): boolean => to === undefined || compareKeys(key, to) < 0;
-  const tables = all.filter(
-    ({ placed: { meta } }) => isBelowEnd(meta.firstKey) && compareKeys(meta.lastKey, from) >= 0,
-  );
+function tablePoints(all: readonly LiveTable[], range: KeyRange): Point[] {
+  const { from, to } = range;
+  const tables = all.filter(({ placed: { meta } }) => overlapsKeyInterval(range, meta.firstKey, meta.lastKey));
   const stride = Math.ceil(tables.reduce((sum, { table }) => sum + table.partitions, 0) / SAMPLES);
   const points: Point[] = [];
   let skipped = 0;
@@ -81,7 +67,7 @@ function tablePoints(all: readonly LiveTable[], { from, to }: KeyRange): Point[]
     let at = indexLowerBound(topIndex, TOP_INDEX_ENTRY_BYTES, from, 0, from.length) + skipped;
     for (; at < partitions; at += stride) {
       const key = indexSeparatorKeyAt(topIndex, partitions, at, TOP_INDEX_ENTRY_BYTES);
-      if (!isBelowEnd(key)) break;
+      if (!isBelow(key, to)) break;
       points.push({ key, weight });
     }
     skipped = Math.max(0, at - partitions);

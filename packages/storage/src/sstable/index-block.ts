@@ -126,6 +126,10 @@ export function readBlockHandleSize(block: Uint8Array, at: number): number {
   return readU32(block, at + 8);
 }
 
+export function readBlockHandle(block: Uint8Array, at: number, type: number): BlockHandle & { readonly type: number } {
+  return { offset: readBlockHandleOffset(block, at), storedBytes: readBlockHandleSize(block, at), type };
+}
+
 /**
  * Chooses a short index separator between two blocks. The separator must be at or above the last key of one block, and
  * below the first key of the next block. `shared` is the length of the common prefix of those two keys.

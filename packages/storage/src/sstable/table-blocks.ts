@@ -12,12 +12,11 @@ import type { Compressor } from '@torc/base/ports/compressor';
 import { type KeyRange, compareKeys } from '../key.ts';
 import { readBlockSync, type TypedBlockHandle } from './block-io.ts';
 import {
-  readBlockHandleSize,
-  readBlockHandleOffset,
   INDEX_ENTRY_BYTES,
   indexEntryCount,
   indexEntryAt,
   isValidIndex,
+  readBlockHandle,
   TOP_INDEX_ENTRY_BYTES,
   TOP_INDEX_PARTITION_HANDLE_OFFSET,
 } from './index-block.ts';
@@ -108,7 +107,7 @@ export function dataBlockAt(table: Table, offset: number, compressor: Compressor
   const bytes = readIndex(partition, table, compressor);
   const count = indexEntryCount(bytes);
   for (let i = 0; ; i += 1) {
-    const handle = handleAt(bytes, indexEntryAt(bytes, count, i), BLOCK_TYPE_DATA);
+    const handle = readBlockHandle(bytes, indexEntryAt(bytes, count, i), BLOCK_TYPE_DATA);
     requireListed(table, partition.index, handle);
     if (offset < handle.offset + handle.storedBytes || i === count - 1) return handle;
   }
@@ -137,8 +136,8 @@ function partitionAt(table: Table, i: number): Partition {
       : successorKey(indexSeparatorKeyAt(topIndex, partitions, i - 1, TOP_INDEX_ENTRY_BYTES));
   return {
     number: i,
-    filter: handleAt(topIndex, at, BLOCK_TYPE_FILTER),
-    index: handleAt(topIndex, at + TOP_INDEX_PARTITION_HANDLE_OFFSET, BLOCK_TYPE_INDEX),
+    filter: readBlockHandle(topIndex, at, BLOCK_TYPE_FILTER),
+    index: readBlockHandle(topIndex, at + TOP_INDEX_PARTITION_HANDLE_OFFSET, BLOCK_TYPE_INDEX),
     separator,
     range: { from, to: successorKey(separator) },
   };
@@ -175,7 +174,7 @@ function* listedBlocks(partition: Partition, table: Table, compressor: Compresso
   let { from } = range;
   for (let i = 0; i < count; i += 1) {
     const to = successorKey(indexSeparatorKeyAt(bytes, count, i, INDEX_ENTRY_BYTES));
-    const handle = handleAt(bytes, indexEntryAt(bytes, count, i), BLOCK_TYPE_DATA);
+    const handle = readBlockHandle(bytes, indexEntryAt(bytes, count, i), BLOCK_TYPE_DATA);
     requireListed(table, index, handle);
     if (compareKeys(from, to) >= 0)
       throw damaged(table, index, 'an index block has keys below the start of its key range');
@@ -207,8 +206,4 @@ function requireListed(table: Table, index: TypedBlockHandle, handle: TypedBlock
 
 function damaged(table: Table, { offset }: TypedBlockHandle, detail: string): DamageError {
   return new DamageError(table.path, offset, detail);
-}
-
-function handleAt(block: Uint8Array, at: number, type: number): TypedBlockHandle {
-  return { offset: readBlockHandleOffset(block, at), storedBytes: readBlockHandleSize(block, at), type };
 }

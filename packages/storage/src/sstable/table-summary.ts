@@ -23,6 +23,7 @@ import {
   indexEntryCount,
   indexEntryEnd,
   isValidIndex,
+  readBlockHandle,
   readBlockHandleOffset,
   readBlockHandleSize,
   TOP_INDEX_PARTITION_HANDLE_OFFSET,
@@ -182,8 +183,7 @@ export class TableSummaryBuilder {
 
   #readBlock(handleAt: number, type: number): Uint8Array {
     const table = this.#table;
-    const offset = readBlockHandleOffset(table.topIndex, handleAt);
-    const handle = { offset, storedBytes: readBlockHandleSize(table.topIndex, handleAt), type };
+    const handle = readBlockHandle(table.topIndex, handleAt, type);
     table.requireInside(handle);
     return readBlockSync(table.file, table, handle, this.#compressor);
   }

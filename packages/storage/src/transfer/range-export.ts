@@ -127,6 +127,5 @@ export class RangeExport {
 }
 
 function nextOf(extents: Generator<OutgoingBlockExtent, void>): OutgoingBlockExtent | undefined {
-  const { done, value } = extents.next();
-  return done === true ? undefined : value;
+  return extents.next().value ?? undefined;
 }

@@ -35,29 +35,30 @@ export function firstKeyOutsideRanges(ranges: readonly KeyRange[], key: Uint8Arr
   return at;
 }
 
-/** Returns the parts of `within` that are outside all ranges. */
+/** Returns the parts of `within` that are outside all ranges. The results are sorted, disjoint and non-empty. */
 export function subtractRanges(ranges: readonly KeyRange[], within: KeyRange): KeyRange[] {
   const parts: KeyRange[] = [];
-  const isWithin = (key: Uint8Array): boolean => within.to === undefined || compareKeys(key, within.to) < 0;
-  for (let from = firstKeyOutsideRanges(ranges, within.from); from !== undefined && isWithin(from);) {
-    const start = from;
-    const next = ranges.find((range) => compareKeys(range.from, start) > 0 && isWithin(range.from));
-    parts.push(keyRangeOf(from, next?.from ?? within.to));
-    from = next && firstKeyOutsideRanges(ranges, next.from);
+  let { from } = within;
+  for (const range of ranges) {
+    if (!isBelow(from, range.to)) continue;
+    if (!isBelow(range.from, within.to)) break;
+    if (isBelow(from, range.from)) parts.push({ from, to: range.from });
+    if (range.to === undefined) return parts;
+    from = range.to;
   }
+  if (isBelow(from, within.to)) parts.push(keyRangeOf(from, within.to));
   return parts;
 }
 
 /** Whether the ranges cover every key from `first` to `last`, inclusive. */
 export function coversKeyInterval(ranges: readonly KeyRange[], first: Uint8Array, last: Uint8Array): boolean {
   const outside = firstKeyOutsideRanges(ranges, first);
-  return outside === undefined || compareKeys(outside, last) > 0;
+  return isBelow(last, outside);
 }
 
 /** Whether the range overlaps the keys from `first` to `last`, inclusive. */
 export function overlapsKeyInterval(range: KeyRange, first: Uint8Array, last: Uint8Array): boolean {
-  if (compareKeys(last, range.from) < 0) return false;
-  return range.to === undefined || compareKeys(first, range.to) < 0;
+  return !isBelow(last, range.from) && isBelow(first, range.to);
 }
 
 /**
@@ -75,4 +76,9 @@ export function coversRange(ranges: readonly KeyRange[], { from, to }: KeyRange)
 
 function laterOf(a: Uint8Array, b: Uint8Array): Uint8Array {
   return compareKeys(a, b) >= 0 ? a : b;
+}
+
+/** Compares two bounds, of which `undefined` is above every key. */
+export function isBelow(a: Uint8Array | undefined, b: Uint8Array | undefined): boolean {
+  return a !== undefined && (b === undefined || compareKeys(a, b) < 0);
 }
