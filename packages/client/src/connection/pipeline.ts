@@ -87,6 +87,8 @@ export class Pipeline {
   /** Receives the RESP3 messages that answer no request. */
   onPush: ((push: PushReply) => void) | undefined;
   onFirstAnswer: (() => void) | undefined;
+  /** The number of chunks received so far. Callers compare it over time to detect an unresponsive node. */
+  receivedChunks = 0;
   readonly #connection: ClientConnection;
   readonly #limits: PipelineLimits;
   #waiting: PendingRequest[] = [];
@@ -96,7 +98,6 @@ export class Pipeline {
   #isFlushing = false;
   #ended: { readonly why: string; readonly isRefusal: boolean } | undefined;
   readonly #onEnd: (why: string) => void;
-  #receivedChunks = 0;
   #hasAnswered = false;
   #isRetired = false;
 
@@ -114,7 +115,7 @@ export class Pipeline {
         if (requests.length > 0) this.#answered();
         this.#flush();
       },
-      received: () => (this.#receivedChunks += 1),
+      received: () => (this.receivedChunks += 1),
       reply: (reply) => this.#answer(reply),
       push: (push) => this.onPush?.(push),
       ended: (end) => this.#end(end),
@@ -132,11 +133,6 @@ export class Pipeline {
 
   get hasEnded(): boolean {
     return this.#ended !== undefined;
-  }
-
-  /** The number of chunks received so far. Callers compare it over time to detect an unresponsive node. */
-  get receivedChunks(): number {
-    return this.#receivedChunks;
   }
 
   /** Rejects with `ConnectionLost` or `PipelineFull`. A RESP error reply resolves like any other reply. */

@@ -29,12 +29,12 @@ export function appendToLogFile(path: string, bytes: Uint8Array): number {
 export class LogOutput {
   /** Called when the log can be written again, with the number of lines that were dropped since the last call. */
   onRecovered: (droppedLines: number) => void = () => {};
+  droppedLines = 0;
   readonly #writeBytes: (bytes: Uint8Array) => number;
   readonly #queue: Uint8Array[] = [];
   #queuedBytes = 0;
   /** How much of the first line in the queue has been written. */
   #writtenBytes = 0;
-  #droppedLines = 0;
   #reportedLines = 0;
   #retry: NodeJS.Timeout | undefined;
 
@@ -43,17 +43,13 @@ export class LogOutput {
     this.#writeBytes = writeBytes;
   }
 
-  get droppedLines(): number {
-    return this.#droppedLines;
-  }
-
   write(line: string): void {
     if (this.#queuedBytes < MAX_QUEUED_BYTES) {
       const bytes = Buffer.from(line);
       this.#queue.push(bytes);
       this.#queuedBytes += bytes.length;
     } else {
-      this.#droppedLines += 1;
+      this.droppedLines += 1;
     }
     this.#flush();
   }
@@ -67,9 +63,9 @@ export class LogOutput {
       else this.#dropQueue();
       return;
     }
-    const unreported = this.#droppedLines - this.#reportedLines;
+    const unreported = this.droppedLines - this.#reportedLines;
     if (unreported === 0) return;
-    this.#reportedLines = this.#droppedLines;
+    this.#reportedLines = this.droppedLines;
     this.onRecovered(unreported);
   }
 
@@ -86,7 +82,7 @@ export class LogOutput {
   #dropQueue(): void {
     for (const line of this.#queue.splice(this.#writtenBytes > 0 ? 1 : 0)) {
       this.#queuedBytes -= line.length;
-      this.#droppedLines += 1;
+      this.droppedLines += 1;
     }
   }
 

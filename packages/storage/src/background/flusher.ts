@@ -35,13 +35,14 @@ export interface FlushOmission {
 }
 
 export class Flusher {
+  /** Bytes of the tables written so far. */
+  flushedBytes = 0;
   readonly #context: BackgroundContext;
   #running: Promise<void> | undefined;
   #retry: Timer | undefined;
   #omission: FlushOmission | undefined;
   readonly #spaceBudget: CompactionSpaceBudget;
   #bytesPerSecond = FIRST_BYTES_PER_SECOND;
-  #flushedBytes = 0;
   #nextRank: number;
   /** For each operation that waits for the flushes to end, a function that tells whether it needs full speed. */
   readonly #waiters = new Set<() => boolean>();
@@ -67,11 +68,6 @@ export class Flusher {
     const { bytes, fillMs, beganMs } = this.#last;
     const elapsedMs = Math.max(clock.monotonicMs() - beganMs, RATE_REVIEW_MS);
     return 1000 * Math.max(bytes / Math.max(fillMs, elapsedMs), memtables.active.memtable.usedBytes / elapsedMs);
-  }
-
-  /** Bytes of the tables written so far. */
-  get flushedBytes(): number {
-    return this.#flushedBytes;
   }
 
   /**
@@ -193,7 +189,7 @@ export class Flusher {
     const put: ManifestTable[] = metas.map((meta) => ({ rank: this.#nextRank, meta, holes: [], damaged: [] }));
     if (metas.length > 0) {
       this.#nextRank += 1;
-      for (const { fileBytes } of metas) this.#flushedBytes += fileBytes;
+      for (const { fileBytes } of metas) this.flushedBytes += fileBytes;
     }
     const { logFloor } = at;
     const firstKept = this.#context.firstKept(logFloor);

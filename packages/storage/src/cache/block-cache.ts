@@ -53,6 +53,10 @@ export interface BlockCacheOptions {
 }
 
 export class BlockCache {
+  hits = 0;
+  misses = 0;
+  /** Number of blocks evicted to make space, excluding those of dropped tables. */
+  evictions = 0;
   readonly #index = new ShardedHashIndex();
   readonly #slots = new BlockCacheSlots();
   readonly #memory: BlockBufferPool;
@@ -74,9 +78,6 @@ export class BlockCache {
   #turns = 0;
   #blockBytes = 0;
   #count = 0;
-  #hits = 0;
-  #misses = 0;
-  #evictions = 0;
 
   constructor(limitBytes: number, parts: BlockCacheOptions = {}) {
     this.#memory = new BlockBufferPool(parts.poison ?? false, (slot) => this.#evict(slot));
@@ -95,28 +96,15 @@ export class BlockCache {
     return this.#count;
   }
 
-  get hits(): number {
-    return this.#hits;
-  }
-
-  get misses(): number {
-    return this.#misses;
-  }
-
-  /** Number of blocks evicted to make space, excluding those of dropped tables. */
-  get evictions(): number {
-    return this.#evictions;
-  }
-
   /** Returns the cached block, or undefined. The caller must not modify it. */
   get(tableNumber: number, offset: number): Uint8Array | undefined {
     const hash = blockHash(tableNumber, offset);
     const slot = this.#slotOf(hash, tableNumber, offset);
     if (slot < 0) {
-      this.#misses += 1;
+      this.misses += 1;
       return undefined;
     }
-    this.#hits += 1;
+    this.hits += 1;
     this.#eviction.hit(slot);
     return this.#slots.blockAt(slot);
   }
@@ -261,7 +249,7 @@ export class BlockCache {
 
   #evict(slot: number): void {
     this.#remove(slot);
-    this.#evictions += 1;
+    this.evictions += 1;
   }
 }
 

@@ -37,13 +37,13 @@ const MAX_ENTRY_SHARE = 1 / 8;
 const MAX_KEPT_SHARE = 1 / 4;
 
 export class RecordCache {
+  hits = 0;
+  misses = 0;
   #arena = new RecordArena();
   readonly #index = new ShardedHashIndex();
   #limitBytes = 0;
   #chunkBytes = MIN_CHUNK_BYTES;
   #count = 0;
-  #hits = 0;
-  #misses = 0;
 
   constructor(limitBytes: number) {
     this.resize(limitBytes);
@@ -61,14 +61,6 @@ export class RecordCache {
     return this.#count;
   }
 
-  get hits(): number {
-    return this.#hits;
-  }
-
-  get misses(): number {
-    return this.#misses;
-  }
-
   /**
    * Returns the address (`ref`) of the key's cache entry, or 0 if there is none. `hash` is the key's `keyHash`, a u32.
    */
@@ -77,11 +69,11 @@ export class RecordCache {
     for (let at = table.first(hash); ; at = table.next(at)) {
       const ref = table.refAt(at);
       if (ref === 0) {
-        this.#misses += 1;
+        this.misses += 1;
         return 0;
       }
       if (table.hashAt(at) === hash && this.#arena.holds(ref, key)) {
-        this.#hits += 1;
+        this.hits += 1;
         this.#arena.markReferenced(ref);
         return ref;
       }

@@ -71,7 +71,7 @@ export class Memtable implements UndoableMemtable {
   savesReplaced = true;
   readonly orderedKeys: OrderedKeyIndex;
   readonly expiries: ChunkExpiries = new ChunkExpiries();
-  readonly #arena: Arena;
+  readonly arena: Arena;
   readonly #tables: MemtableHashTable[] = [];
   readonly #undo = new BatchUndoLog();
   readonly #key0: number;
@@ -90,8 +90,8 @@ export class Memtable implements UndoableMemtable {
   constructor(hashKey0: number, hashKey1: number, pool: ChunkPool) {
     this.#key0 = hashKey0;
     this.#key1 = hashKey1;
-    this.#arena = new Arena(pool);
-    this.orderedKeys = new OrderedKeyIndex(this.#arena);
+    this.arena = new Arena(pool);
+    this.orderedKeys = new OrderedKeyIndex(this.arena);
     for (let i = 0; i < 1 << TABLE_BITS; i += 1) this.#tables.push(new MemtableHashTable(pool.spareTables));
   }
 
@@ -102,22 +102,18 @@ export class Memtable implements UndoableMemtable {
 
   /** Total size of the memtable's entries, including those that newer writes have replaced. */
   get usedBytes(): number {
-    return this.#arena.usedBytes;
+    return this.arena.usedBytes;
   }
 
   /** Bytes of the newest entry of each key. */
   get liveBytes(): number {
-    return this.#arena.usedBytes - this.#deadBytes;
+    return this.arena.usedBytes - this.#deadBytes;
   }
 
   get heldBytes(): number {
-    let bytes = this.#arena.heldBytes;
+    let bytes = this.arena.heldBytes;
     for (const table of this.#tables) bytes += table.bytes;
     return bytes;
-  }
-
-  get arena(): Arena {
-    return this.#arena;
   }
 
   /** The shards of the hash index, which together hold the ref of every key's newest entry. */
@@ -164,7 +160,7 @@ export class Memtable implements UndoableMemtable {
     // because collisions displace about a quarter of the keys.
     for (let i = 0; i < count; i += 1)
       REFS[i] = (tables[TABLES[i] as number] as MemtableHashTable).firstWith(HASHES[i] as number);
-    prefetchEntries(this.#arena.chunks, REFS, 0, count);
+    prefetchEntries(this.arena.chunks, REFS, 0, count);
   }
 
   /** Prefetches the key's hash slot into the CPU cache. */
@@ -175,12 +171,12 @@ export class Memtable implements UndoableMemtable {
 
   /** Points `view` at the record of the memtable entry at address `ref`. */
   fillView(ref: number, view: EntryView, pending: PendingBatches): void {
-    const words = this.#arena.wordsOf(ref);
+    const words = this.arena.wordsOf(ref);
     const at = offsetOfArenaRef(ref);
     const lengthAndFlags = words.getInt32(at + 8, true);
     view.ref = ref;
     view.pendingBatch = pending.of(words.getUint32(at + 4, true));
-    view.bytes = this.#arena.bytesOf(ref);
+    view.bytes = this.arena.bytesOf(ref);
     view.start = at + ENTRY_HEADER_BYTES + (lengthAndFlags & KEY_LENGTH_MASK);
     view.end = view.start + words.getInt32(at + 12, true);
   }
@@ -193,7 +189,7 @@ export class Memtable implements UndoableMemtable {
   overwrite(key: EngineKey, from: DataView, end: number, batch: number): boolean {
     const ref = this.#tableOf(key.position).firstWith(this.hashOf(key));
     if (ref === 0) return false;
-    const words = this.#arena.wordsOf(ref);
+    const words = this.arena.wordsOf(ref);
     const at = offsetOfArenaRef(ref);
     const keyStart = key.start - KEY_PREFIX_BYTES;
     const keyBytes = key.end - keyStart;
@@ -239,10 +235,10 @@ export class Memtable implements UndoableMemtable {
       if (this.#claim(found, this.wordsOf(found), offsetOfArenaRef(found), recordBytes, batch >>> 0)) return found;
     }
     const keyBytes = KEY_PREFIX_BYTES + key.end - key.start;
-    const ref = this.#arena.allocate(ENTRY_HEADER_BYTES + keyBytes + recordBytes);
-    const bytes = this.#arena.bytesOf(ref);
+    const ref = this.arena.allocate(ENTRY_HEADER_BYTES + keyBytes + recordBytes);
+    const bytes = this.arena.bytesOf(ref);
     const at = offsetOfArenaRef(ref);
-    const words = this.#arena.wordsOf(ref);
+    const words = this.arena.wordsOf(ref);
     words.setUint32(at, found, true);
     words.setUint32(at + 8, keyBytes, true);
     words.setUint32(at + 12, recordBytes, true);
@@ -256,7 +252,7 @@ export class Memtable implements UndoableMemtable {
    * address of the key's previous entry, as passed to `stage`.
    */
   publish(ref: number, key: EngineKey, found: number, batch: number): void {
-    const words = this.#arena.wordsOf(ref);
+    const words = this.arena.wordsOf(ref);
     const offset = offsetOfArenaRef(ref);
     this.expiries.note(ref, words, offset + ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES + key.end - key.start);
     // An entry that was overwritten in place is already in the index.
@@ -281,8 +277,8 @@ export class Memtable implements UndoableMemtable {
    * place.
    */
   patch(found: number, patch: RecordPatchView, batch: number): number {
-    const bytes = this.#arena.bytesOf(found);
-    const words = this.#arena.wordsOf(found);
+    const bytes = this.arena.bytesOf(found);
+    const words = this.arena.wordsOf(found);
     const at = offsetOfArenaRef(found);
     const oldBytes = words.getInt32(at + 12, true);
     const recordAt = this.recordAt(found);
@@ -295,11 +291,11 @@ export class Memtable implements UndoableMemtable {
     const roomBytes = capacityFor(peakBytes, winningSiblingType(bytes, recordAt) === COLLECTION_PAGE_VALUE_TYPE);
     const key = this.keyOf(found, this.#scratch);
     const ref = this.stage(key, found, roomBytes, batch, false);
-    const into = this.#arena.wordsOf(ref);
+    const into = this.arena.wordsOf(ref);
     into.setUint8(offsetOfArenaRef(ref) + 11, roomBytes / RECORD_CAPACITY_UNIT_BYTES);
     into.setUint32(offsetOfArenaRef(ref) + 12, sizeBytes, true);
     copyBetweenDataViews(words, recordAt, recordAt + oldBytes, into, this.recordAt(ref));
-    patch.applyTo(this.#arena.bytesOf(ref), into, this.recordAt(ref));
+    patch.applyTo(this.arena.bytesOf(ref), into, this.recordAt(ref));
     this.publish(ref, key, found, batch);
     return ref;
   }
@@ -335,7 +331,7 @@ export class Memtable implements UndoableMemtable {
   }
 
   resize(ref: number, batch: number, recordBytes: number): void {
-    const words = this.#arena.wordsOf(ref);
+    const words = this.arena.wordsOf(ref);
     const offset = offsetOfArenaRef(ref);
     words.setUint32(offset + 4, batch, true);
     words.setUint32(offset + 12, recordBytes, true);
@@ -347,11 +343,11 @@ export class Memtable implements UndoableMemtable {
   }
 
   bytesOf(ref: number): Uint8Array {
-    return this.#arena.bytesOf(ref);
+    return this.arena.bytesOf(ref);
   }
 
   wordsOf(ref: number): DataView {
-    return this.#arena.wordsOf(ref);
+    return this.arena.wordsOf(ref);
   }
 
   /** Returns the offset of the entry's engine key. */
@@ -361,21 +357,21 @@ export class Memtable implements UndoableMemtable {
 
   recordAt(ref: number): number {
     const at = offsetOfArenaRef(ref);
-    return at + ENTRY_HEADER_BYTES + (this.#arena.wordsOf(ref).getUint32(at + 8, true) & KEY_LENGTH_MASK);
+    return at + ENTRY_HEADER_BYTES + (this.arena.wordsOf(ref).getUint32(at + 8, true) & KEY_LENGTH_MASK);
   }
 
   recordBytes(ref: number): number {
-    return this.#arena.wordsOf(ref).getUint32(offsetOfArenaRef(ref) + 12, true);
+    return this.arena.wordsOf(ref).getUint32(offsetOfArenaRef(ref) + 12, true);
   }
 
   /** The low 32 bits of the batch that wrote the entry last. */
   batchOf(ref: number): number {
-    return this.#arena.wordsOf(ref).getUint32(offsetOfArenaRef(ref) + 4, true);
+    return this.arena.wordsOf(ref).getUint32(offsetOfArenaRef(ref) + 4, true);
   }
 
   /** Returns the address of the older entry that the entry at `ref` replaced, or 0 if there is none. */
   previousOf(ref: number): number {
-    return this.#arena.wordsOf(ref).getUint32(offsetOfArenaRef(ref), true);
+    return this.arena.wordsOf(ref).getUint32(offsetOfArenaRef(ref), true);
   }
 
   keyOf(ref: number, into: EngineKey): EngineKey {
@@ -384,7 +380,7 @@ export class Memtable implements UndoableMemtable {
 
   /** Returns the memory to the pool. All refs become invalid. */
   release(): void {
-    this.#arena.release();
+    this.arena.release();
     for (const table of this.#tables.splice(0)) table.release();
   }
 
@@ -428,7 +424,7 @@ export class Memtable implements UndoableMemtable {
   }
 
   #markDead(ref: number, dead: boolean): void {
-    const bytes = this.#arena.bytesOf(ref);
+    const bytes = this.arena.bytesOf(ref);
     const at = offsetOfArenaRef(ref) + 11;
     bytes[at] = dead
       ? (bytes[at] as number) | REPLACED_OR_ROLLED_BACK_FLAG
@@ -461,7 +457,7 @@ export class Memtable implements UndoableMemtable {
 
   #holds(ref: number, key: EngineKey): boolean {
     const offset = offsetOfArenaRef(ref);
-    const words = this.#arena.wordsOf(ref);
+    const words = this.arena.wordsOf(ref);
     const keyStart = offset + ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES;
     const keyBytes = (words.getUint32(offset + 8, true) & KEY_LENGTH_MASK) - KEY_PREFIX_BYTES;
     if (keyBytes !== key.end - key.start) return false;

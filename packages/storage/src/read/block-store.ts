@@ -86,6 +86,8 @@ export class BlockStore implements BlockSource {
     acceptsStub: isStubEnoughForListing,
     peek: (owner, handle) => this.peek(owner, handle),
   };
+  diskReads = 0;
+  diskBytes = 0;
   readonly #ports: BlockStorePorts;
   readonly #cache: BlockCache;
   readonly #buffers = new BlockReadBuffers();
@@ -127,20 +129,10 @@ export class BlockStore implements BlockSource {
   #poolReads = 0;
   /** Reads waiting for a free slot on the thread pool. */
   readonly #poolWaits: { readonly slots: number; readonly start: () => void }[] = [];
-  #diskReads = 0;
-  #diskBytes = 0;
 
   constructor(ports: BlockStorePorts, cache: BlockCache) {
     this.#ports = ports;
     this.#cache = cache;
-  }
-
-  get diskReads(): number {
-    return this.#diskReads;
-  }
-
-  get diskBytes(): number {
-    return this.#diskBytes;
   }
 
   peek(owner: TableIdentity, handle: BlockHandle): Uint8Array | undefined {
@@ -367,8 +359,8 @@ export class BlockStore implements BlockSource {
   }
 
   #count({ storedBytes }: BlockHandle): void {
-    this.#diskReads += 1;
-    this.#diskBytes += storedBytes;
+    this.diskReads += 1;
+    this.diskBytes += storedBytes;
   }
 
   #watchTurn(): void {

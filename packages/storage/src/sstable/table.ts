@@ -71,7 +71,7 @@ export class Table implements TableIdentity {
   /** Set and cleared by `SummaryLoader`, which also accounts for its memory. */
   summary: TableSummary | undefined;
   mayHaveSummaryFile = false;
-  readonly #partitions: number;
+  readonly partitions: number;
   readonly #handle: MutableHandle = { offset: 0, storedBytes: 0, type: 0 };
   readonly #entry = new DataEntry();
 
@@ -82,7 +82,7 @@ export class Table implements TableIdentity {
     this.meta = meta;
     this.file = file;
     this.topIndex = topIndex;
-    this.#partitions = indexEntryCount(topIndex);
+    this.partitions = indexEntryCount(topIndex);
   }
 
   /**
@@ -136,10 +136,6 @@ export class Table implements TableIdentity {
     return this.topIndex.length + this.meta.firstKey.length + this.meta.lastKey.length;
   }
 
-  get partitions(): number {
-    return this.#partitions;
-  }
-
   close(): void {
     this.file.close();
   }
@@ -155,7 +151,7 @@ export class Table implements TableIdentity {
     const { firstKey } = this.meta;
     if (compareBytes(keyBytes, keyStart, keyEnd, firstKey, 0, firstKey.length) < 0) return KEY_NOT_IN_TABLE;
     const partition = this.partitionOf(keyBytes, keyStart, keyEnd);
-    if (partition === this.#partitions) return KEY_NOT_IN_TABLE;
+    if (partition === this.partitions) return KEY_NOT_IN_TABLE;
     const { summary } = this;
     const verdict = summary?.filterVerdict(partition, lookup.hash) ?? this.#queryFilter(partition, lookup, source);
     if (verdict === undefined) return this.#requestBlock(lookup);
@@ -183,7 +179,7 @@ export class Table implements TableIdentity {
 
   /** Returns `undefined` if the filter is not in memory. */
   #queryFilter(partition: number, { hash }: TableLookup, source: BlockSource): BloomFilterVerdict | undefined {
-    const entryAt = indexEntryAt(this.topIndex, this.#partitions, partition);
+    const entryAt = indexEntryAt(this.topIndex, this.partitions, partition);
     if (readBlockHandleSize(this.topIndex, entryAt) === 0) return 'none';
     const filter = source.peek(this, this.#setHandle(this.topIndex, entryAt, BLOCK_TYPE_FILTER));
     if (filter === undefined) return undefined;
@@ -193,7 +189,7 @@ export class Table implements TableIdentity {
 
   /** Sets `#handle` to the data block that may hold the key. Returns false if the index is not in memory. */
   #searchIndex(partition: number, { keyBytes, keyStart, keyEnd }: TableLookup, source: BlockSource): boolean {
-    const handleAt = indexEntryAt(this.topIndex, this.#partitions, partition) + TOP_INDEX_PARTITION_HANDLE_OFFSET;
+    const handleAt = indexEntryAt(this.topIndex, this.partitions, partition) + TOP_INDEX_PARTITION_HANDLE_OFFSET;
     const index = source.peek(this, this.#setHandle(this.topIndex, handleAt, BLOCK_TYPE_INDEX));
     if (index === undefined) return false;
     const i = indexLowerBound(index, INDEX_ENTRY_BYTES, keyBytes, keyStart, keyEnd);
