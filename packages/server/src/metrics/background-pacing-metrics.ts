@@ -5,10 +5,7 @@ export const BACKGROUND_PACING_METRICS: readonly Metric[] = defineMetrics({
   torc_foreground_p99_seconds: {
     help: '99th percentile duration of event-loop turns and commits. The series labelled "last" covers the latest 250 ms interval in which the node was active. The series labelled "usual" is the baseline, measured without background work.',
     labels: ['of'],
-    read: ({ pacing }) => [
-      [{ of: 'last' }, pacing.p99Ms / 1000],
-      [{ of: 'usual' }, pacing.usualMs / 1000],
-    ],
+    read: ({ pacing }) => ({ last: pacing.p99Ms / 1000, usual: pacing.usualMs / 1000 }),
   },
   torc_background_share: {
     help: 'Current limit on each kind of background work, as a fraction of event loop time. For compaction and scrub, it is a fraction of their maximum rate.',

@@ -6,11 +6,7 @@ export const CROSS_SLOT_METRICS: readonly Metric<CrossSlotStatus>[] = defineMetr
   torc_cross_slot_commands_total: {
     help: 'Commands across slots or databases that this node ran as their primary, by outcome. failed: rejected without any write, for example at a limit or a timeout. A command that is interrupted by a failover is not counted here.',
     labels: ['outcome'],
-    read: ({ totals }) => [
-      [{ outcome: 'committed' }, totals.committed],
-      [{ outcome: 'read-only' }, totals.readOnly],
-      [{ outcome: 'failed' }, totals.failed],
-    ],
+    read: ({ totals }) => ({ committed: totals.committed, 'read-only': totals.readOnly, failed: totals.failed }),
   },
   torc_cross_slot_conflicts_total: {
     help: 'Attempts that were aborted and repeated, mostly because an older command needed one of their keys. Clients see only the delay.',
@@ -19,10 +15,7 @@ export const CROSS_SLOT_METRICS: readonly Metric<CrossSlotStatus>[] = defineMetr
   torc_cross_slot_active_commands: {
     help: 'Commands whose primary is this node, by state. waiting: not started, because too many commands run or their memory is used up.',
     labels: ['state'],
-    read: ({ running, waiting }) => [
-      [{ state: 'running' }, running],
-      [{ state: 'waiting' }, waiting],
-    ],
+    read: ({ running, waiting }) => ({ running, waiting }),
   },
   torc_cross_slot_locks: {
     help: 'Locks in the slots that this node leads, without intents. A command has one lock in each of its slots.',

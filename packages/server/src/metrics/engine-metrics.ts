@@ -85,7 +85,7 @@ export const ENGINE_METRICS: readonly Metric[] = defineMetrics({
   torc_disk_used_bytes: {
     help: 'Disk space of the data directory, by kind: data, log, reserve, garbage, tombstones, hints, checkpoints, snapshots, temporary, salvaged, redis or foreign. It is measured at most every ten seconds.',
     labels: ['kind'],
-    read: ({ info }) => Object.entries(info.diskSpace.recent().bytes).map(([kind, bytes]) => [{ kind }, bytes]),
+    read: ({ info }) => info.diskSpace.recent().bytes,
   },
   torc_disk_free_bytes: {
     help: 'Free space on the file system of the data directory.',
@@ -207,34 +207,22 @@ export const ENGINE_METRICS: readonly Metric[] = defineMetrics({
   torc_cache_hits_total: {
     help: 'Cache hits. A read checks the record cache first, then the block cache.',
     labels: ['cache'],
-    read: ({ engine }) => [
-      [{ cache: 'record' }, engine.recordCacheHits],
-      [{ cache: 'block' }, engine.blockCacheHits],
-    ],
+    read: ({ engine }) => ({ record: engine.recordCacheHits, block: engine.blockCacheHits }),
   },
   torc_cache_misses_total: {
     help: 'Cache misses. If block cache misses are frequent and reads are slow, raise --memory.',
     labels: ['cache'],
-    read: ({ engine }) => [
-      [{ cache: 'record' }, engine.recordCacheMisses],
-      [{ cache: 'block' }, engine.blockCacheMisses],
-    ],
+    read: ({ engine }) => ({ record: engine.recordCacheMisses, block: engine.blockCacheMisses }),
   },
   torc_cache_bytes: {
     help: 'Current size of each cache. A cache evicts entries when it nears its limit.',
     labels: ['cache'],
-    read: ({ engine: { memory } }) => [
-      [{ cache: 'record' }, memory.recordCacheBytes],
-      [{ cache: 'block' }, memory.blockCacheBytes],
-    ],
+    read: ({ engine: { memory } }) => ({ record: memory.recordCacheBytes, block: memory.blockCacheBytes }),
   },
   torc_cache_limit_bytes: {
     help: 'Capacity of each cache. It shrinks when memtables or indexes need more of the memory budget.',
     labels: ['cache'],
-    read: ({ engine: { memory } }) => [
-      [{ cache: 'record' }, memory.recordCacheLimitBytes],
-      [{ cache: 'block' }, memory.blockCacheLimitBytes],
-    ],
+    read: ({ engine: { memory } }) => ({ record: memory.recordCacheLimitBytes, block: memory.blockCacheLimitBytes }),
   },
   torc_memory_budget_bytes: {
     help: 'Memory budget (--memory) for memtables, indexes, caches and the runtime.',

@@ -13,8 +13,11 @@ export type Labels = Readonly<Record<string, string>>;
  */
 export type Sample = readonly [labels: Labels, value: number];
 
+/** The samples of a metric that has one label, by the value of that label. `undefined` omits a sample. */
+type ValuesByLabel = Readonly<Record<string, number | undefined>>;
+
 type Reading<From> =
-  | { readonly read: (from: From) => number | readonly Sample[] }
+  | { readonly read: (from: From) => number | ValuesByLabel | readonly Sample[] }
   | { readonly durations: (from: From) => readonly (readonly [Labels, DurationHistogram])[] };
 
 /**

@@ -73,8 +73,10 @@ function linesOf<From>(metric: Metric<From>, now: From): Line[] {
     return metric.durations(now).flatMap(([labels, durations]) => bucketLines(metric.name, labels, durations));
   }
   const read = metric.read(now);
-  const samples: readonly Sample[] = typeof read === 'number' ? [[{}, read]] : read;
-  return samples.map(([labels, value]) => ({ labels, value }));
+  if (typeof read === 'number') return [{ labels: {}, value: read }];
+  if (Array.isArray(read)) return read.map(([labels, value]: Sample) => ({ labels, value }));
+  const [label = ''] = metric.labels ?? [];
+  return Object.entries(read).flatMap(([of, value]) => (value === undefined ? [] : { labels: { [label]: of }, value }));
 }
 
 /** The cumulative buckets, the sum and the count of a histogram. */

@@ -26,13 +26,7 @@ export const PROCESS_METRICS: readonly Metric[] = defineMetrics({
   torc_cpu_seconds_total: {
     help: 'CPU time of all threads. The rate can exceed 1, because flushes and compactions run in worker threads.',
     labels: ['mode'],
-    read: ({ info }) => {
-      const { user, system } = info.cpuSeconds();
-      return [
-        [{ mode: 'user' }, user],
-        [{ mode: 'system' }, system],
-      ];
-    },
+    read: ({ info }) => info.cpuSeconds(),
   },
   torc_memory_resident_bytes: {
     help: 'Resident memory of the process. Expect the memory budget plus up to 200 MiB, plus connection buffers and scripts.',

@@ -21,11 +21,10 @@ export const PUBSUB_METRICS: readonly Metric[] = defineMetrics({
   torc_pubsub_dropped_total: {
     help: 'Dropped messages. The reason "peer" counts a message once for each member that was unreachable or too slow. The reason "backlog" counts messages from other members that arrived faster than this node could deliver them. The reason "commit" counts keyspace events whose write was not confirmed, or that exceeded the limit on waiting events.',
     labels: ['reason'],
-    read: ({ info }) => [
-      [{ reason: 'peer' }, info.node.broker.counts.droppedForPeers],
-      [{ reason: 'backlog' }, info.node.broker.counts.droppedFromPeers],
-      [{ reason: 'commit' }, info.node.broker.counts.droppedEvents],
-    ],
+    read: ({ info }) => {
+      const { droppedForPeers, droppedFromPeers, droppedEvents } = info.node.broker.counts;
+      return { peer: droppedForPeers, backlog: droppedFromPeers, commit: droppedEvents };
+    },
   },
   torc_pubsub_unread_bytes: {
     help: 'Memory of the messages that wait for slow subscribers.',

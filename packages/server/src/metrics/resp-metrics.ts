@@ -42,7 +42,7 @@ export const RESP_METRICS: readonly Metric[] = defineMetrics({
   torc_waiting_commands: {
     help: 'Commands that are waiting, by reason. A connection that is not being read counts as one command.',
     labels: ['reason'],
-    read: ({ info }) => Object.entries(info.waitingCommands()).map(([reason, count]) => [{ reason }, count]),
+    read: ({ info }) => info.waitingCommands(),
   },
   torc_work_memory_bytes: {
     help: 'Memory of work in progress. Large commands wait while a stage has reached its limit.',
@@ -82,16 +82,14 @@ export const RESP_METRICS: readonly Metric[] = defineMetrics({
     help: 'Whole days until the node certificate or CA certificate expires; negative after expiry. Only with TLS.',
     labels: ['of'],
     read: ({ info }) => {
-      const { certificateDays: certificate, authorityDays: authority } = info.certificateDays() ?? {};
-      return Object.entries({ certificate, authority }).flatMap(([of, days]) =>
-        days === undefined ? [] : [[{ of }, days] as const],
-      );
+      const days = info.certificateDays();
+      return { certificate: days?.certificateDays, authority: days?.authorityDays };
     },
   },
   torc_overloaded_commands_total: {
     help: 'Commands rejected for exceeding --latency-budget. The scope is "node" if this node was too busy to start the command, and "ring" if the command was queued behind earlier commands that were still waiting for other nodes.',
     labels: ['scope'],
-    read: ({ info }) => Object.entries(info.overloaded).map(([scope, count]) => [{ scope }, count] as const),
+    read: ({ info }) => info.overloaded,
   },
   torc_client_received_bytes_total: {
     help: 'Bytes received from clients.',

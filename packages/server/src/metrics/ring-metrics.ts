@@ -115,27 +115,17 @@ export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
   torc_leader_partitions: {
     help: 'Partitions with a replica on this node, by the role of this node: leads, follows, or none (no known leader, so commands wait).',
     labels: ['role'],
-    read: ({ leaders: { leads, follows, leaderless } }) => [
-      [{ role: 'leads' }, leads],
-      [{ role: 'follows' }, follows],
-      [{ role: 'none' }, leaderless],
-    ],
+    read: ({ leaders: { leads, follows, leaderless } }) => ({ leads, follows, none: leaderless }),
   },
   torc_leader_behind_partitions: {
     help: 'Partitions led by this node in which the replica on the given member is behind. That replica does not count towards a quorum until it has caught up.',
     labels: ['member'],
-    read: ({ leaders, members, node }) => {
-      const others = members.filter((member) => member.node !== node);
-      return others.map((member) => [{ member: member.node }, leaders.behind[member.node] ?? 0]);
-    },
+    read: (ring) => perOtherMember(ring, ring.leaders.behind),
   },
   torc_leader_missed_writes: {
     help: 'Writes that the given member has missed in partitions led by this node. This is a lower bound, because the count restarts when a partition gets a new leader. Falls to 0 as the member catches up.',
     labels: ['member'],
-    read: ({ leaders, members, node }) => {
-      const others = members.filter((member) => member.node !== node);
-      return others.map((member) => [{ member: member.node }, leaders.missed[member.node] ?? 0]);
-    },
+    read: (ring) => perOtherMember(ring, ring.leaders.missed),
   },
   torc_ring_unconverged: {
     help: 'Number of pending items on this node that block torc converge: lagging followers, replicas without a leader, hints, partitions with a replica moved to a spare node, and followers with differing data. The ring has converged when this is 0 on all nodes.',
@@ -143,8 +133,7 @@ export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
     read: ({ leaders, moves }) => {
       const { behind, leaderless, hints } = replicationBacklogCountsOf(leaders);
       const differing = Object.values(leaders.differing).reduce((sum, count) => sum + count, 0);
-      const counts = { behind, leaderless, hints, displaced: moves.ledAwayFromHome, differing };
-      return Object.entries(counts).map(([kind, count]) => [{ kind }, count]);
+      return { behind, leaderless, hints, displaced: moves.ledAwayFromHome, differing };
     },
   },
   torc_tree_comparisons_total: {
@@ -159,7 +148,7 @@ export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
   torc_leader_elections_total: {
     help: 'Elections that this node started, by cause. hand-over: planned, for a stop or to balance load; placement: the replicas changed; silent-leader: the leader did not respond; no-leader: it disconnected or stepped down.',
     labels: ['cause'],
-    read: ({ leaders }) => Object.entries(leaders.elections).map(([cause, count]) => [{ cause }, count]),
+    read: ({ leaders }) => leaders.elections,
   },
   torc_leader_hints: {
     help: 'Writes stored on this node as hints until a leader commits them. Grows while no majority is reachable.',
@@ -203,8 +192,7 @@ export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
   torc_ring_replica_reads_total: {
     help: 'Requests to other replicas for reads at level one or local_one, by distance: same-zone, other-zone or other-dc. A read asks a further replica if the nearest is late.',
     labels: ['distance'],
-    read: ({ requests }) =>
-      Object.entries(requests.replicaReads).map(([distance, count]): Sample => [{ distance }, count]),
+    read: ({ requests }) => requests.replicaReads,
   },
   torc_ring_exchanges_total: {
     help: 'Times that a replica on this node synchronized with its leader, by outcome. equal: nothing had to be copied; complete: changes were copied; aborted: the copy was interrupted.',
@@ -215,10 +203,7 @@ export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
   torc_ring_peer_messages_total: {
     help: 'Messages sent to and received from other members. One message can carry many commands or writes.',
     labels: ['direction'],
-    read: ({ traffic }) => [
-      [{ direction: 'sent' }, traffic.sentMessages],
-      [{ direction: 'received' }, traffic.receivedMessages],
-    ],
+    read: ({ traffic }) => ({ sent: traffic.sentMessages, received: traffic.receivedMessages }),
   },
   torc_ring_peer_socket_writes_total: {
     help: 'Writes to the sockets of other members. One write can carry many messages.',
@@ -247,4 +232,8 @@ export const RING_METRICS: readonly Metric<Ring>[] = defineMetrics({
 
 function perDomain(read: (domain: FailureDomainStatus) => number): (ring: Ring) => Sample[] {
   return ({ failureDomains }) => failureDomains.domains.map((one) => [{ dc: one.dc, zone: one.zone ?? '' }, read(one)]);
+}
+
+function perOtherMember({ members, node: self }: Ring, counts: Readonly<Record<string, number>>): Sample[] {
+  return members.filter(({ node }) => node !== self).map(({ node }) => [{ member: node }, counts[node] ?? 0]);
 }
