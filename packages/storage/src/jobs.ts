@@ -2,7 +2,7 @@
 import type { Job } from '@torc/base/ports/executor';
 import { compactJob } from './jobs/compact-job.ts';
 import { flushJob } from './jobs/flush-job.ts';
-import { decodeJob, encodeJob, type RemoveFilesJob } from './jobs/job-codec.ts';
+import { decodeJob, encodeJob, type JOB_KINDS, type RemoveFilesJob } from './jobs/job-codec.ts';
 import { IncomingRangeTransfers } from './jobs/receive-range-job.ts';
 import { garbageSamplingJob } from './jobs/garbage-sampling-job.ts';
 import { loadFilterJob } from './jobs/load-filter-job.ts';
@@ -13,7 +13,7 @@ import { jobResourcesWithGlobalKeyFilter, type JobPorts } from './jobs/job-resou
 import { removeIfPossible } from './remove-files.ts';
 import { IoBufferPool } from './sstable/io-buffer-pool.ts';
 
-type JobKind = 'flush' | 'compact' | 'sample' | 'scrub' | 'remove' | 'receive' | 'filter' | 'summary' | 'names';
+type JobKind = (typeof JOB_KINDS)[number];
 
 export function createStorageJobs(ports: JobPorts): Readonly<Record<JobKind, Job>> {
   const parts = { ...ports, bufferPool: new IoBufferPool() };

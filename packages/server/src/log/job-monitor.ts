@@ -1,6 +1,6 @@
 /** Counts background jobs and logs slow flushes. For a series of failures, logs the first one and the next success. */
 import { DurationHistogram } from '@torc/base/duration-histogram';
-import type { createStorageJobs } from '@torc/storage/jobs';
+import { JOB_KINDS } from '@torc/storage/jobs/job-codec';
 import type { NodeLog } from './node-log.ts';
 
 /**
@@ -15,27 +15,13 @@ export class JobCountsAndDurations extends DurationHistogram {
   failedInARow = 0;
 }
 
-type JobKind = keyof ReturnType<typeof createStorageJobs>;
-
-const KINDS: Readonly<Record<JobKind, true>> = {
-  flush: true,
-  compact: true,
-  sample: true,
-  scrub: true,
-  remove: true,
-  receive: true,
-  filter: true,
-  summary: true,
-  names: true,
-};
-
 export class BackgroundJobMonitor {
   /**
    * Counters for each kind of job. All are present from the start with value 0, because Prometheus detects no increase
    * in a series whose first sample is above 0.
    */
   readonly stats: Map<string, JobCountsAndDurations> = new Map(
-    Object.keys(KINDS).map((kind) => [kind, new JobCountsAndDurations()]),
+    JOB_KINDS.map((kind) => [kind, new JobCountsAndDurations()]),
   );
   readonly #log: NodeLog;
   #isClosing = false;

@@ -1,4 +1,5 @@
 /** Writes each event as a log line with its name, fields and message. */
+import type { RingStats } from '@torc/control/ring-api';
 import type { Logger } from 'pino';
 import { EVENTS, type LogEvent, type EventFields, type EventName } from './events.ts';
 
@@ -17,3 +18,6 @@ export class NodeLog {
     this.#logger?.[isRepeat ? 'debug' : level](shown, text);
   }
 }
+
+/** Logs what has changed since the statistics of its previous call. */
+export type RingStatsLogger = (stats: RingStats, nowMs: number) => void;

@@ -7,11 +7,11 @@ import { CLOCK_SKEW_WARNING_MS } from '@torc/base/clock-offset';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { RingApi, RingStats } from '@torc/control/ring-api';
 import type { NodeStats } from '@torc/node/node';
-import { MembershipChangeLogger } from './membership-change-logger.ts';
-import { GossipLogger } from './gossip-logger.ts';
-import { RelayLogger } from './relay-logger.ts';
-import { ReplicaMoveLogger } from './replica-move-logger.ts';
-import type { NodeLog } from './node-log.ts';
+import { membershipChangeLogger } from './membership-change-logger.ts';
+import { gossipLogger } from './gossip-logger.ts';
+import { relayLogger } from './relay-logger.ts';
+import { replicaMoveLogger } from './replica-move-logger.ts';
+import type { NodeLog, RingStatsLogger } from './node-log.ts';
 import { DebouncedCondition } from './debounced-condition.ts';
 
 /**
@@ -81,10 +81,7 @@ export class NodeStateLogger {
   #leaderlessFromMs: number | undefined;
   /** Tracks when each member goes down and comes back. Members that have never been reached are not included. */
   readonly #peerOutages = new Map<number, DebouncedCondition>();
-  readonly #gossip: GossipLogger;
-  readonly #relays: RelayLogger;
-  readonly #moves: ReplicaMoveLogger;
-  readonly #changes: MembershipChangeLogger;
+  readonly #ringLoggers: readonly RingStatsLogger[];
   readonly #full = new DebouncedCondition(DISK_RECOVERY_MS);
   readonly #cacheLimit = new DebouncedCondition(CACHE_LIMIT_MS);
   /** By database, the size of the feed's cuts that have been logged. */
@@ -110,10 +107,7 @@ export class NodeStateLogger {
     this.#clocksAhead = clocksAhead;
     this.#clock = clock;
     this.#log = log;
-    this.#gossip = new GossipLogger(log);
-    this.#relays = new RelayLogger(log);
-    this.#moves = new ReplicaMoveLogger(log);
-    this.#changes = new MembershipChangeLogger(log);
+    this.#ringLoggers = [gossipLogger(log), relayLogger(log), replicaMoveLogger(log), membershipChangeLogger(log)];
     this.#node = node;
     this.#ring = ring;
     this.#beganMs = clock.monotonicMs();
@@ -176,14 +170,12 @@ export class NodeStateLogger {
   }
 
   #pollRing(ring: RingStateSource): void {
-    const { changes, comparisons, gossip, leaders, members, links, moves, recoveryStatus } = ring.figures();
+    const stats = ring.figures();
+    const { comparisons, leaders, members, links, recoveryStatus } = stats;
     const open = new Set(links.filter(({ isOpen }) => isOpen).map(({ actor }) => actor));
     for (const actor of open) if (!this.#peerOutages.has(actor)) this.#peerOutages.set(actor, new DebouncedCondition());
     for (const { actor, node, isUp } of members) if (actor !== ring.actor) this.#pollPeer(actor, node, isUp);
-    this.#gossip.poll({ gossip, members }, this.#clock.monotonicMs());
-    this.#relays.poll({ links, members }, this.#clock.monotonicMs());
-    this.#moves.poll({ changes, members, moves }, this.#clock.monotonicMs());
-    this.#changes.poll(changes, members);
+    for (const logChanges of this.#ringLoggers) logChanges(stats, this.#clock.monotonicMs());
     if (this.#recoveryStatus !== undefined && recoveryStatus !== this.#recoveryStatus) {
       this.#log.emit('standing-changed', { from: this.#recoveryStatus, to: recoveryStatus });
     }

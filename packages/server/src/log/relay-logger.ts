@@ -1,27 +1,20 @@
 /** Logs when a link begins and ceases to be relayed, from the statistics that `NodeStateLogger` polls. */
-import type { RingStats } from '@torc/control/ring-api';
-import type { NodeLog } from './node-log.ts';
+import type { NodeLog, RingStatsLogger } from './node-log.ts';
 
-export class RelayLogger {
-  readonly #log: Pick<NodeLog, 'emit'>;
+export function relayLogger(log: Pick<NodeLog, 'emit'>): RingStatsLogger {
   /** The time since which each relayed link has not been direct, by numeric node id. */
-  readonly #sinceMs = new Map<number, number>();
-
-  constructor(log: Pick<NodeLog, 'emit'>) {
-    this.#log = log;
-  }
-
-  poll({ links, members }: Pick<RingStats, 'links' | 'members'>, nowMs: number): void {
+  const relayedSinceMs = new Map<number, number>();
+  return ({ links, members }, nowMs) => {
     const nameOf = (actor: number): string => members.find((member) => member.actor === actor)?.node ?? String(actor);
     for (const { actor, isOpen, relay } of links) {
-      const sinceMs = this.#sinceMs.get(actor);
+      const sinceMs = relayedSinceMs.get(actor);
       if (relay !== undefined && sinceMs === undefined) {
-        this.#sinceMs.set(actor, nowMs);
-        this.#log.emit('link-relayed', { peer: nameOf(actor), via: relay.via.map(nameOf).join() });
+        relayedSinceMs.set(actor, nowMs);
+        log.emit('link-relayed', { peer: nameOf(actor), via: relay.via.map(nameOf).join() });
       } else if (relay === undefined && isOpen && sinceMs !== undefined) {
-        this.#sinceMs.delete(actor);
-        this.#log.emit('link-restored', { peer: nameOf(actor), brokenMs: Math.round(nowMs - sinceMs) });
+        relayedSinceMs.delete(actor);
+        log.emit('link-restored', { peer: nameOf(actor), brokenMs: Math.round(nowMs - sinceMs) });
       }
     }
-  }
+  };
 }

@@ -2,20 +2,13 @@
  * Logs when the replicas of a member that is down move to other nodes (spares), and when they move back. The events are
  * derived from the statistics that `NodeStateLogger` polls.
  */
-import type { RingStats } from '@torc/control/ring-api';
-import type { NodeLog } from './node-log.ts';
+import type { NodeLog, RingStatsLogger } from './node-log.ts';
 import { DebouncedCondition } from './debounced-condition.ts';
 
-export class ReplicaMoveLogger {
-  readonly #log: Pick<NodeLog, 'emit'>;
+export function replicaMoveLogger(log: Pick<NodeLog, 'emit'>): RingStatsLogger {
   /** For each member, by name: tracks the period during which other nodes have taken over its replicas. */
-  readonly #displaced = new Map<string, DebouncedCondition>();
-
-  constructor(log: Pick<NodeLog, 'emit'>) {
-    this.#log = log;
-  }
-
-  poll({ changes, members, moves }: Pick<RingStats, 'changes' | 'members' | 'moves'>, nowMs: number): void {
+  const conditions = new Map<string, DebouncedCondition>();
+  return ({ changes, members, moves }, nowMs) => {
     // Find the membership changes in progress. Replica moves that they cause are not logged here, because membership
     // changes have their own log events.
     const open = changes.filter(({ endedMs }) => endedMs === null);
@@ -23,11 +16,11 @@ export class ReplicaMoveLogger {
     // not be logged as an outage.
     const arriving = open.map(({ kind, node, replacement }) => (kind === 'add' ? node : replacement));
     for (const { node: member, isUp } of members) {
-      const condition = this.#displaced.getOrInsertComputed(member, () => new DebouncedCondition());
+      const condition = conditions.getOrInsertComputed(member, () => new DebouncedCondition());
       if (open.length > 0 && (isUp || arriving.includes(member)) && !condition.isActive) continue;
       const displaced = condition.update(Object.hasOwn(moves.displaced, member), nowMs);
-      if (displaced === 'began') this.#log.emit('replicas-displaced', { member });
-      else if (displaced !== undefined) this.#log.emit('replicas-returned', { member, displacedMs: displaced });
+      if (displaced === 'began') log.emit('replicas-displaced', { member });
+      else if (displaced !== undefined) log.emit('replicas-returned', { member, displacedMs: displaced });
     }
-  }
+  };
 }

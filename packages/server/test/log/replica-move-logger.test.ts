@@ -5,13 +5,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import type { RingStats } from '@torc/control/ring-api';
-import { ReplicaMoveLogger } from '../../src/log/replica-move-logger.ts';
+import { replicaMoveLogger } from '../../src/log/replica-move-logger.ts';
 
 function eventsOf(isUp: boolean, changes: readonly Partial<RingStats['changes'][number]>[]): string[] {
   const events: string[] = [];
-  const watch = new ReplicaMoveLogger({ emit: (event: string) => void events.push(event) });
+  const watch = replicaMoveLogger({ emit: (event: string) => void events.push(event) });
   for (const displaced of [{ n2: 5 }, {}]) {
-    watch.poll({ changes, members: [{ node: 'n2', isUp }], moves: { displaced } } as unknown as RingStats, 0);
+    watch({ changes, members: [{ node: 'n2', isUp }], moves: { displaced } } as unknown as RingStats, 0);
   }
   return events;
 }

@@ -11,6 +11,18 @@ import type { TableFileId } from '../sstable/table-format.ts';
 import type { TableMeta, TableSettings } from '../sstable/table-meta.ts';
 import type { LiveTable } from '../version/version.ts';
 
+export const JOB_KINDS = [
+  'flush',
+  'compact',
+  'sample',
+  'scrub',
+  'remove',
+  'receive',
+  'filter',
+  'summary',
+  'names',
+] as const;
+
 /**
  * Size of the control buffer, through which the engine controls a running job. It is the first shared buffer passed to
  * the job. The engine writes 32-bit words to it, and the worker thread polls them.
