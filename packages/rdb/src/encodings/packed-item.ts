@@ -7,7 +7,7 @@ import { allocateSlabBytes } from '@torc/base/slab';
 export type PackedItem = Uint8Array | number | bigint;
 
 /** Decodes and checks items one at a time. Invalid bytes cause a `CodecError`. */
-export type PackedItems = Generator<PackedItem, void, void>;
+export type PackedItems = IteratorObject<PackedItem, void, void>;
 
 /** Reads a signed little-endian integer of 1, 2, 3, 4 or 8 bytes. */
 export function readSignedInteger(reader: ByteReader, sizeBytes: number): number | bigint {

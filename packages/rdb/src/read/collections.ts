@@ -152,11 +152,7 @@ function* dragonflyExpiryMs(input: RdbInput): ResumableParser<number> {
 /** Reads a packed string, and returns its items. An oversized string yields none. */
 export function* packedItems(input: RdbInput, unpack: Unpack): ResumableParser<PackedItems> {
   const bytes = input.tryString() ?? (yield* input.string());
-  return bytes === OVERSIZED_STRING_SENTINEL ? noItems() : unpack(bytes);
-}
-
-function* noItems(): PackedItems {
-  yield* [];
+  return bytes === OVERSIZED_STRING_SENTINEL ? [].values() : unpack(bytes);
 }
 
 function elementBatch(): CollectionItemBatch<Uint8Array> {

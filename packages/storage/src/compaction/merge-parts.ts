@@ -1,7 +1,6 @@
 /** Divides a large merge into key ranges of similar size, which several threads can merge at the same time. */
 import type { KeyRange } from '../key.ts';
-import { TOP_INDEX_ENTRY_BYTES } from '../sstable/index-block.ts';
-import { indexSeparatorKeyAt, successorKey } from '../sstable/separators.ts';
+import { partitionSeparator, successorKey } from '../sstable/separators.ts';
 import { hasLargeBlocks } from '../sstable/table-meta.ts';
 import { keyRangeOf } from '../version/key-ranges.ts';
 import type { SortedRun } from '../version/version.ts';
@@ -34,7 +33,7 @@ function cutsOf({ tables }: SortedRun, { from, to }: KeyRange, parts: number): U
     for (let partition = first; partition < end; partition += 1) {
       seen += 1;
       if (seen === total || seen * parts < (cuts.length + 1) * total) continue;
-      cuts.push(successorKey(indexSeparatorKeyAt(table.topIndex, table.partitions, partition, TOP_INDEX_ENTRY_BYTES)));
+      cuts.push(successorKey(partitionSeparator(table, partition)));
     }
   }
   return cuts;

@@ -17,10 +17,8 @@ import {
   indexEntryCount,
   indexEntryAt,
   isValidIndex,
-  TOP_INDEX_ENTRY_BYTES,
-  TOP_INDEX_PARTITION_HANDLE_OFFSET,
 } from '../sstable/index-block.ts';
-import { indexSeparatorKeyAt } from '../sstable/separators.ts';
+import { indexSeparatorKeyAt, partitionSeparator } from '../sstable/separators.ts';
 import { BLOCK_TYPE_DATA, BLOCK_TYPE_INDEX } from '../sstable/table-format.ts';
 import type { Table } from '../sstable/table.ts';
 import { ExpiredKeyCollector, type ExpiredKeyQuery } from './expiry-search.ts';
@@ -105,23 +103,14 @@ export class TableExpiryTracker {
 
   /** Returns a lower bound for the partition's keys. */
   #keyBefore(partition: number): Uint8Array {
-    const { meta, partitions, topIndex } = this.#table;
-    return partition === 0
-      ? meta.firstKey
-      : indexSeparatorKeyAt(topIndex, partitions, partition - 1, TOP_INDEX_ENTRY_BYTES);
+    return partition === 0 ? this.#table.meta.firstKey : partitionSeparator(this.#table, partition - 1);
   }
 
   async #readIndex(partition: number): Promise<Uint8Array | undefined> {
-    const { partitions, topIndex } = this.#table;
     let index: Uint8Array | undefined;
-    await this.#read(
-      topIndex,
-      indexEntryAt(topIndex, partitions, partition) + TOP_INDEX_PARTITION_HANDLE_OFFSET,
-      BLOCK_TYPE_INDEX,
-      (block) => {
-        if (isValidIndex(block, INDEX_ENTRY_BYTES)) index = block.slice();
-      },
-    );
+    await this.#read(this.#table.topIndex, this.#table.indexHandleAt(partition), BLOCK_TYPE_INDEX, (block) => {
+      if (isValidIndex(block, INDEX_ENTRY_BYTES)) index = block.slice();
+    });
     return index;
   }
 

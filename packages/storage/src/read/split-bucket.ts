@@ -5,8 +5,7 @@
 import type { EngineParts } from '../engine-parts.ts';
 import { compareKeys, type KeyRange, readBucketFromKeyPrefix } from '../key.ts';
 import type { Memtable } from '../memtable/memtable.ts';
-import { indexLowerBound, TOP_INDEX_ENTRY_BYTES } from '../sstable/index-block.ts';
-import { indexSeparatorKeyAt } from '../sstable/separators.ts';
+import { partitionSeparator } from '../sstable/separators.ts';
 import { isBelow, overlapsKeyInterval } from '../version/key-ranges.ts';
 import type { LiveTable } from '../version/version.ts';
 
@@ -62,11 +61,11 @@ function tablePoints(all: readonly LiveTable[], range: KeyRange): Point[] {
   const points: Point[] = [];
   let skipped = 0;
   for (const { placed, table } of tables) {
-    const { topIndex, partitions } = table;
+    const { partitions } = table;
     const weight = (stride * placed.meta.entries) / partitions;
-    let at = indexLowerBound(topIndex, TOP_INDEX_ENTRY_BYTES, from, 0, from.length) + skipped;
+    let at = table.partitionOf(from, 0, from.length) + skipped;
     for (; at < partitions; at += stride) {
-      const key = indexSeparatorKeyAt(topIndex, partitions, at, TOP_INDEX_ENTRY_BYTES);
+      const key = partitionSeparator(table, at);
       if (!isBelow(key, to)) break;
       points.push({ key, weight });
     }

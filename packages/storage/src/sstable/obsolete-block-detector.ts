@@ -4,8 +4,8 @@
  * reads, and keeps a scan from failing on a damaged block in a hole.
  */
 import { compareKeys, type KeyRange } from '../key.ts';
-import { INDEX_ENTRY_BYTES, indexEntryCount, TOP_INDEX_ENTRY_BYTES } from './index-block.ts';
-import { successorKey, indexSeparatorKeyAt } from './separators.ts';
+import { INDEX_ENTRY_BYTES, indexEntryCount } from './index-block.ts';
+import { partitionSeparator, partitionStart, successorKey, indexSeparatorKeyAt } from './separators.ts';
 import type { Table } from './table.ts';
 
 export class ObsoleteBlockDetector {
@@ -28,11 +28,7 @@ export class ObsoleteBlockDetector {
    */
   hasPartition(partition: number): boolean {
     if (this.isEmpty) return false;
-    const { topIndex, partitions } = this.#table;
-    return this.#covers(
-      this.#startOf(partition),
-      indexSeparatorKeyAt(topIndex, partitions, partition, TOP_INDEX_ENTRY_BYTES),
-    );
+    return this.#covers(partitionStart(this.#table, partition), partitionSeparator(this.#table, partition));
   }
 
   /**
@@ -44,16 +40,9 @@ export class ObsoleteBlockDetector {
     const count = indexEntryCount(index);
     const start =
       block === 0
-        ? this.#startOf(partition)
+        ? partitionStart(this.#table, partition)
         : successorKey(indexSeparatorKeyAt(index, count, block - 1, INDEX_ENTRY_BYTES));
     return this.#covers(start, indexSeparatorKeyAt(index, count, block, INDEX_ENTRY_BYTES));
-  }
-
-  #startOf(partition: number): Uint8Array {
-    const { topIndex, partitions, meta } = this.#table;
-    return partition === 0
-      ? meta.firstKey
-      : successorKey(indexSeparatorKeyAt(topIndex, partitions, partition - 1, TOP_INDEX_ENTRY_BYTES));
   }
 
   /**

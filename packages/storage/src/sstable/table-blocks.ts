@@ -17,10 +17,9 @@ import {
   indexEntryAt,
   isValidIndex,
   readBlockHandle,
-  TOP_INDEX_ENTRY_BYTES,
   TOP_INDEX_PARTITION_HANDLE_OFFSET,
 } from './index-block.ts';
-import { successorKey, indexSeparatorKeyAt } from './separators.ts';
+import { partitionSeparator, partitionStart, successorKey, indexSeparatorKeyAt } from './separators.ts';
 import {
   BLOCK_TYPE_DATA,
   BLOCK_TYPE_FILTER,
@@ -129,17 +128,13 @@ interface Partition {
 function partitionAt(table: Table, i: number): Partition {
   const { topIndex, partitions } = table;
   const at = indexEntryAt(topIndex, partitions, i);
-  const separator = indexSeparatorKeyAt(topIndex, partitions, i, TOP_INDEX_ENTRY_BYTES);
-  const from =
-    i === 0
-      ? table.meta.firstKey
-      : successorKey(indexSeparatorKeyAt(topIndex, partitions, i - 1, TOP_INDEX_ENTRY_BYTES));
+  const separator = partitionSeparator(table, i);
   return {
     number: i,
     filter: readBlockHandle(topIndex, at, BLOCK_TYPE_FILTER),
     index: readBlockHandle(topIndex, at + TOP_INDEX_PARTITION_HANDLE_OFFSET, BLOCK_TYPE_INDEX),
     separator,
-    range: { from, to: successorKey(separator) },
+    range: { from: partitionStart(table, i), to: successorKey(separator) },
   };
 }
 

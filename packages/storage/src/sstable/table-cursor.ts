@@ -255,9 +255,7 @@ export class TableCursor implements Cursor {
   }
 
   #fetchIndex(partition: number): Uint8Array | undefined {
-    const top = this.#table.topIndex;
-    const at = indexEntryAt(top, this.#table.partitions, partition) + TOP_INDEX_PARTITION_HANDLE_OFFSET;
-    return this.#fetch(top, at, BLOCK_TYPE_INDEX);
+    return this.#fetch(this.#table.topIndex, this.#table.indexHandleAt(partition), BLOCK_TYPE_INDEX);
   }
 
   /**

@@ -177,6 +177,11 @@ export class Table implements TableIdentity {
     return indexLowerBound(this.topIndex, TOP_INDEX_ENTRY_BYTES, key, start, end);
   }
 
+  /** Returns the offset in `topIndex` of the handle of a partition's index block. */
+  indexHandleAt(partition: number): number {
+    return indexEntryAt(this.topIndex, this.partitions, partition) + TOP_INDEX_PARTITION_HANDLE_OFFSET;
+  }
+
   /** Returns `undefined` if the filter is not in memory. */
   #queryFilter(partition: number, { hash }: TableLookup, source: BlockSource): BloomFilterVerdict | undefined {
     const entryAt = indexEntryAt(this.topIndex, this.partitions, partition);
@@ -189,8 +194,7 @@ export class Table implements TableIdentity {
 
   /** Sets `#handle` to the data block that may hold the key. Returns false if the index is not in memory. */
   #searchIndex(partition: number, { keyBytes, keyStart, keyEnd }: TableLookup, source: BlockSource): boolean {
-    const handleAt = indexEntryAt(this.topIndex, this.partitions, partition) + TOP_INDEX_PARTITION_HANDLE_OFFSET;
-    const index = source.peek(this, this.#setHandle(this.topIndex, handleAt, BLOCK_TYPE_INDEX));
+    const index = source.peek(this, this.#setHandle(this.topIndex, this.indexHandleAt(partition), BLOCK_TYPE_INDEX));
     if (index === undefined) return false;
     const i = indexLowerBound(index, INDEX_ENTRY_BYTES, keyBytes, keyStart, keyEnd);
     const count = indexEntryCount(index);
