@@ -10,6 +10,7 @@ import type {
   BackgroundTask,
 } from '../model.ts';
 import {
+  button,
   horizontalBar,
   card,
   clippedText,
@@ -65,11 +66,7 @@ function hotKeyList(keys: readonly HotKey[], locate: (name: DatabaseAndKey) => v
       'li',
       // The key keeps the focus on a button while the ranking changes.
       { key: `${db}:${key}` },
-      htmlElement(
-        'button',
-        { type: 'button', class: 'link grow', title: key, onClick: () => locate({ db, key }) },
-        bidiIsolatedText(key),
-      ),
+      button(bidiIsolatedText(key), () => locate({ db, key }), { class: 'link grow', title: key }),
       db !== 0 && htmlElement('span', 'muted', `database ${db}`),
       horizontalBar(perSecond / maxPerSecond),
       htmlElement('span', 'figure', rateText(perSecond)),

@@ -25,11 +25,17 @@ export function card(id: string, title: string, note: string, ...children: View[
   );
 }
 
-export function figureList(figures: readonly (readonly [label: string, value: string])[]): View {
+export function button(content: View, onClick: () => void, attributes: Elements['button'] = {}): View {
+  return htmlElement('button', { type: 'button', onClick, ...attributes }, content);
+}
+
+export type Figure = readonly [label: string, value: string | null];
+
+export function figureList(figures: readonly Figure[], className = 'figure-list'): View {
   const items = figures.map(([label, value]) =>
     htmlElement('div', '', htmlElement('dt', 'muted', label), htmlElement('dd', '', value)),
   );
-  return htmlElement('dl', 'figure-list', items);
+  return htmlElement('dl', className, items);
 }
 
 /** Shows users' text. The element keeps right-to-left text from reordering what surrounds it. */

@@ -2,6 +2,7 @@
  * Indents JSON for display, changing only the whitespace between tokens. `JSON.parse` and `JSON.stringify` would round
  * large numbers, reorder numeric keys and drop duplicate keys.
  */
+import { fallbackOn } from '@torc/base/errors';
 
 const TOKEN = /\s*("(?:[^"\\]|\\.)*"|[{[]\s*[}\]]|[{}[\],:]|-?\d[\d.eE+-]*|true|false|null)/gy;
 
@@ -47,11 +48,5 @@ function isCutJson(tokens: readonly string[], rest: string): boolean {
 }
 
 function isJson(text: string): boolean {
-  try {
-    JSON.parse(text);
-    return true;
-  } catch (error) {
-    if (error instanceof SyntaxError) return false;
-    throw error;
-  }
+  return fallbackOn([SyntaxError], undefined, (): unknown => JSON.parse(text)) !== undefined;
 }

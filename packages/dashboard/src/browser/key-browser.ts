@@ -3,6 +3,7 @@ import { h } from 'preact';
 import { useState } from 'preact/hooks';
 import { KEY_TYPES, type KeyMetadata, type DatabaseAndKey, type KeyListPage, type KeyListQuery } from '../model.ts';
 import {
+  button,
   card,
   checkbox,
   type Column,
@@ -102,11 +103,7 @@ function keyList(
       title: 'Key',
       class: 'key-name',
       cell: ({ key }) =>
-        htmlElement(
-          'button',
-          { type: 'button', class: 'link', title: key, 'aria-current': key === chosen, onClick: () => choose(key) },
-          bidiIsolatedText(key),
-        ),
+        button(bidiIsolatedText(key), () => choose(key), { class: 'link', title: key, 'aria-current': key === chosen }),
     },
     { title: 'Type', cell: ({ type }) => type ?? UNKNOWN_VALUE_TEXT },
     { title: 'Expires', class: 'number', cell: ({ ttlMs }) => expiryText(ttlMs, ageMs) },

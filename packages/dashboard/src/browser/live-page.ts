@@ -6,7 +6,7 @@ import { clusterActivityCards } from './activity-cards.ts';
 import { Banner } from './banner.ts';
 import { historyChartsCard } from './charts.ts';
 import { crossSlotCard } from './cross-slot-card.ts';
-import { card, htmlElement, keysDeniedNote, type View } from './elements.ts';
+import { button, card, htmlElement, keysDeniedNote, type View } from './elements.ts';
 import { errorCard } from './error-card.ts';
 import { KeyBrowser } from './key-browser.ts';
 import type { NodeClient } from './node-client.ts';
@@ -78,6 +78,6 @@ function topBar(feed: DashboardFeedState, action: LiveDashboardPageProps['action
     htmlElement('span', 'muted grow', snapshot && [htmlElement('span', 'wide', `${snapshot.version} · `), place]),
     htmlElement('span', isLive(feed) ? 'state ok' : 'state', isLive(feed) ? 'Live' : 'Connecting'),
     action && update && htmlElement('span', 'muted wide', htmlElement('bdi', '', update.user)),
-    action && htmlElement('button', { type: 'button', onClick: action.run }, action.label),
+    action && button(action.label, action.run),
   );
 }

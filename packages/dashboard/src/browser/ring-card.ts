@@ -1,5 +1,5 @@
 /** The ring: its picture, a table of its nodes, and the lookup of a key's replicas. */
-import { partitionsText, sizeText } from '@torc/base/quantity-text';
+import { partitionsText } from '@torc/base/quantity-text';
 import type { DatabaseAndKey, KeyReplicas, NodeState, NodeSummary, Replica, DashboardSnapshot } from '../model.ts';
 import {
   bidiIsolatedText,
@@ -107,13 +107,9 @@ function nodeColumns({ partitions }: DashboardSnapshot): Column<NodeSummary>[] {
     },
     { title: 'CPU', class: 'number', cell: ({ load }) => (load ? percentText(load.cores) : UNKNOWN_VALUE_TEXT) },
     { title: 'p99', class: 'number wide', cell: ({ load }) => latencyText(load?.p99Ms ?? null) },
-    { title: 'Disk', class: 'number wide', cell: ({ load }) => (load ? sizeText(load.diskBytes) : UNKNOWN_VALUE_TEXT) },
+    { title: 'Disk', class: 'number wide', cell: ({ load }) => optionalSizeText(load?.diskBytes ?? null) },
     { title: 'Free', class: 'number wide', cell: ({ freeDiskBytes }) => optionalSizeText(freeDiskBytes) },
-    {
-      title: 'Memory',
-      class: 'number wide',
-      cell: ({ load }) => (load ? sizeText(load.memoryBytes) : UNKNOWN_VALUE_TEXT),
-    },
+    { title: 'Memory', class: 'number wide', cell: ({ load }) => optionalSizeText(load?.memoryBytes ?? null) },
   ];
 }
 

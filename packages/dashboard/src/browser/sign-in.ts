@@ -1,6 +1,6 @@
 /** The form that asks for a user and a password. */
 import { useEffect, useRef, useState } from 'preact/hooks';
-import { htmlElement, errorNote, textField, type View } from './elements.ts';
+import { button, htmlElement, errorNote, textField, type View } from './elements.ts';
 import { failureText, NodeClient, HttpError } from './node-client.ts';
 
 export interface SignInProps {
@@ -48,7 +48,7 @@ export function SignIn({ onSignedIn, onCancel }: SignInProps): View {
       textField('Password', { ref: password, name: 'password', type: 'password', autocomplete: 'current-password' }),
       error !== undefined && errorNote(error),
       htmlElement('button', { type: 'submit', class: 'primary' }, 'Sign in'),
-      onCancel && htmlElement('button', { type: 'button', onClick: onCancel }, 'Cancel'),
+      onCancel && button('Cancel', onCancel),
     ),
   );
 }

@@ -6,7 +6,7 @@
  */
 import { durationText } from '@torc/base/quantity-text';
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
-import { errorNote, htmlElement, type View } from './elements.ts';
+import { button, errorNote, htmlElement, type View } from './elements.ts';
 import { failureText, type NodeClient, type RequestAndReplyByQueryName } from './node-client.ts';
 
 /** Typing faster than this sends only the last request. */
@@ -92,12 +92,8 @@ export function usePaging(text: string): Paging {
   const isUsed = state?.subject === subject;
   const cursors = isUsed ? state.cursors : [];
   // The buttons stay focusable at either end, so that keyboard users keep their place.
-  const button = (label: string, to: readonly string[] | undefined): View =>
-    htmlElement(
-      'button',
-      { type: 'button', 'aria-disabled': to === undefined, onClick: () => to && setState({ subject, cursors: to }) },
-      label,
-    );
+  const pageButton = (label: string, to: readonly string[] | undefined): View =>
+    button(label, () => to && setState({ subject, cursors: to }), { 'aria-disabled': to === undefined });
   return {
     cursor: cursors.at(-1) ?? null,
     isUsed,
@@ -108,9 +104,9 @@ export function usePaging(text: string): Paging {
       return htmlElement(
         'div',
         'paging',
-        button('Previous', previous),
+        pageButton('Previous', previous),
         htmlElement('span', 'muted', `Page ${cursors.length + 1}`),
-        button('Next', following),
+        pageButton('Next', following),
       );
     },
   };

@@ -1,7 +1,17 @@
 /** Shows one key's value: a string as text, and a collection as a table with pages. JSON is indented. */
 import { useEffect, useMemo, useRef, useState } from 'preact/hooks';
 import type { DatabaseAndKey, KeyContentsPage } from '../model.ts';
-import { htmlElement, emptyStateNote, scrollableRegion, table, bidiIsolatedText, type View } from './elements.ts';
+import {
+  button,
+  type Figure,
+  figureList,
+  htmlElement,
+  emptyStateNote,
+  scrollableRegion,
+  table,
+  bidiIsolatedText,
+  type View,
+} from './elements.ts';
 import { expiryText, optionalSizeText } from './formatting.ts';
 import { indentedJson } from './json-text.ts';
 import type { NodeClient } from './node-client.ts';
@@ -43,13 +53,8 @@ export function ValueView({ client, name, round, onLocate }: ValueViewProps): Vi
       'div',
       'value-head',
       htmlElement('h3', 'grow', bidiIsolatedText(name.key)),
-      indented &&
-        htmlElement(
-          'button',
-          { type: 'button', onClick: () => setRaw(!isRaw) },
-          isRaw ? 'Format JSON' : 'Show as stored',
-        ),
-      onLocate && htmlElement('button', { type: 'button', onClick: () => onLocate(name) }, 'Show replicas'),
+      indented && button(isRaw ? 'Format JSON' : 'Show as stored', () => setRaw(!isRaw)),
+      onLocate && button('Show replicas', () => onLocate(name)),
     ),
     htmlElement(
       'div',
@@ -63,20 +68,13 @@ export function ValueView({ client, name, round, onLocate }: ValueViewProps): Vi
 }
 
 function facts(db: number, { type, length, ttlMs, sizeBytes }: KeyContentsPage, ageMs: number): View {
-  const ofValue = [
+  const ofValue: Figure[] = [
     ['Type', type],
     [type === 'string' ? 'Bytes' : 'Elements', length.toLocaleString('en')],
     ['Stored size', optionalSizeText(sizeBytes)],
     ['Expires', expiryText(ttlMs, ageMs)],
   ];
-  const entries = [['Database', db], ...(type === 'none' ? [] : ofValue)];
-  return htmlElement(
-    'dl',
-    '',
-    ...entries.map(([term, text]) =>
-      htmlElement('div', '', htmlElement('dt', 'muted', term), htmlElement('dd', '', text)),
-    ),
-  );
+  return figureList([['Database', String(db)], ...(type === 'none' ? [] : ofValue)], '');
 }
 
 /** Returns `undefined` if no cell has JSON that needs indenting. */
