@@ -104,8 +104,7 @@ export class Collection {
    */
   freeDetached(onRemove?: (treeIndex: number, key: ByteSpan) => void): void {
     const stack = this.#detachedTree();
-    const cursor = stack.cursor();
-    cursor.seekRank(stack.count - 1);
+    const cursor = stack.cursorAt(stack.count - 1);
     const { treeIndex, level, page, count } = decodeDetached(cursor.value());
     const node = new Node(stack.root).openPage(page, level, count);
     cursor.remove();

@@ -30,6 +30,12 @@ export class Tree {
     return new Cursor(this.root);
   }
 
+  cursorAt(rank: number): Cursor {
+    const cursor = this.cursor();
+    cursor.seekRank(rank);
+    return cursor;
+  }
+
   /** Whether a tree that lies in the head would still do so with `addedCount` more entries of `addedBytes` in all. */
   fitsInHead(addedCount: number, addedBytes: number): boolean {
     const { head, sizeBytes } = this.root;

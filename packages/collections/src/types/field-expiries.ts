@@ -7,8 +7,7 @@
  *
  * The first half of the tree is therefore sorted by time, and the rank of a time is the number of earlier expiries.
  */
-import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
-import { CompositeTreeKeyBuffer } from '../tree-key-buffer.ts';
+import { CompositeTreeKeyBuffer, readU48, writeU48 } from '../tree-key-buffer.ts';
 import { EMPTY_SPAN, type ByteSpan } from '../pages/span.ts';
 import type { Tree } from '../tree/tree.ts';
 
@@ -16,7 +15,6 @@ const BY_TIME = 0;
 const BY_FIELD = 1;
 const TIME_BYTES = 6;
 const TIME_KEY_BYTES = 1 + TIME_BYTES;
-const TWO_16 = 65536;
 
 /** The two keys of a field are in use at the same time. */
 const TIME_KEYS = new CompositeTreeKeyBuffer();
@@ -86,9 +84,7 @@ export class FieldExpiries {
   }
 
   #keyAt(rank: number): ByteSpan {
-    const cursor = this.#tree.cursor();
-    cursor.seekRank(rank);
-    return cursor.key();
+    return this.#tree.cursorAt(rank).key();
   }
 }
 
@@ -100,15 +96,11 @@ function fieldKey(field: ByteSpan): ByteSpan {
 
 function timeKey(timeMs: number, field: ByteSpan): ByteSpan {
   const key = TIME_KEYS.keyOf(TIME_KEY_BYTES, field);
-  const low = timeMs % TWO_16;
   key.bytes[0] = BY_TIME;
-  writeU32BigEndian(key.bytes, 1, (timeMs - low) / TWO_16);
-  key.bytes[5] = low >>> 8;
-  key.bytes[6] = low & 0xff;
+  writeU48(key.bytes, 1, timeMs);
   return key;
 }
 
 function readTime({ bytes, start }: ByteSpan, offset: number): number {
-  const at = start + offset;
-  return readU32BigEndian(bytes, at) * TWO_16 + ((bytes[at + 4] as number) << 8) + (bytes[at + 5] as number);
+  return readU48(bytes, start + offset);
 }

@@ -6,9 +6,8 @@
  * 1. A pending entry is listed twice: by its ID, and by its consumer and ID.
  * 2. A consumer is listed twice: by its name, and by its number. The consumer of each pending entry exists.
  */
-import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
 import { allocateSlabByteRange } from '@torc/base/slab';
-import { CompositeTreeKeyBuffer } from '../tree-key-buffer.ts';
+import { CompositeTreeKeyBuffer, readU48, writeU48 } from '../tree-key-buffer.ts';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import { EMPTY_SPAN, ByteSpan } from '../pages/span.ts';
 import type { Cursor } from '../tree/cursor.ts';
@@ -95,14 +94,13 @@ export class StreamGroup {
 
   /** Returns the group with this rank in the order of names. */
   static at(stream: Stream, rank: number): StreamGroup {
-    const cursor = stream.collection.tree(CONSUMER_GROUPS_TREE_INDEX).cursor();
-    cursor.seekRank(rank);
+    const cursor = stream.collection.tree(CONSUMER_GROUPS_TREE_INDEX).cursorAt(rank);
     return StreamGroup.#decode(stream, cursor.key().slice(PREFIX_BYTES).copy(), cursor.value());
   }
 
   static #decode(stream: Stream, name: ByteSpan, value: ByteSpan): StreamGroup {
     const { bytes, start } = sized(value, GROUP_BYTES);
-    const group = new StreamGroup(stream, name, readNumber(bytes, start));
+    const group = new StreamGroup(stream, name, readU48(bytes, start));
     group.lastDeliveredId = StreamId.read(bytes, start + NUMBER_BYTES);
     const stored = readU64(bytes, start + NUMBER_BYTES + ID_BYTES);
     group.entriesRead = stored === 0 ? undefined : addInteger64(stored, -1);
@@ -183,9 +181,7 @@ export class StreamGroup {
   }
 
   cursorAt(rank: number): Cursor {
-    const cursor = this.#tree.cursor();
-    cursor.seekRank(rank);
-    return cursor;
+    return this.#tree.cursorAt(rank);
   }
 
   /** Returns the pending entry at a cursor, which may be in either of the two lists. */
@@ -247,7 +243,7 @@ export class StreamGroup {
   /** Returns a key with a consumer's number, and with `spareBytes` at its end for the caller to fill. */
   #numberKey(section: number, consumer: number, spareBytes = 0): ByteSpan {
     const key = keyOf(this.#number, section, EMPTY_SPAN, NUMBER_BYTES + spareBytes);
-    writeNumber(key.bytes, PREFIX_BYTES, consumer);
+    writeU48(key.bytes, PREFIX_BYTES, consumer);
     return key;
   }
 
@@ -263,7 +259,7 @@ export class StreamGroup {
 
 function keyOf(group: number, section: number, name: ByteSpan = EMPTY_SPAN, spareBytes = 0): ByteSpan {
   const key = KEYS.keyOf(PREFIX_BYTES + spareBytes, name);
-  writeNumber(key.bytes, 0, group);
+  writeU48(key.bytes, 0, group);
   key.bytes[NUMBER_BYTES] = section;
   return key;
 }
@@ -271,32 +267,22 @@ function keyOf(group: number, section: number, name: ByteSpan = EMPTY_SPAN, spar
 /** Returns a value that starts with `number`. The caller fills the rest. */
 function valueOf(number: number, sizeBytes: number): ByteSpan {
   const { bytes, words, start, end } = allocateSlabByteRange(sizeBytes);
-  writeNumber(bytes, start, number);
+  writeU48(bytes, start, number);
   return new ByteSpan(bytes, start, end, words);
 }
 
 function decodeConsumer(name: ByteSpan, value: ByteSpan): Consumer {
   const { bytes, start } = sized(value, CONSUMER_BYTES);
-  return { number: readNumber(bytes, start), name, seenAtMs: Number(readU64(bytes, start + NUMBER_BYTES)) };
+  return { number: readU48(bytes, start), name, seenAtMs: Number(readU64(bytes, start + NUMBER_BYTES)) };
 }
 
 function decodePending(id: StreamId, value: ByteSpan): PendingStreamEntry {
   const { bytes, start } = sized(value, PENDING_BYTES);
   const deliveredAtMs = Number(readU64(bytes, start + NUMBER_BYTES));
-  return { id, owner: readNumber(bytes, start), deliveredAtMs, deliveries: readU64(bytes, start + NUMBER_BYTES + 8) };
+  return { id, owner: readU48(bytes, start), deliveredAtMs, deliveries: readU64(bytes, start + NUMBER_BYTES + 8) };
 }
 
 function sized(value: ByteSpan, sizeBytes: number): ByteSpan {
   if (value.length !== sizeBytes) throw new DamagedCollectionError('a consumer group has a value of the wrong size');
   return value;
-}
-
-function readNumber(bytes: Uint8Array, at: number): number {
-  return readU32BigEndian(bytes, at) * 0x10000 + (bytes[at + 4] as number) * 0x100 + (bytes[at + 5] as number);
-}
-
-function writeNumber(bytes: Uint8Array, at: number, number: number): void {
-  writeU32BigEndian(bytes, at, Math.floor(number / 0x10000));
-  bytes[at + 4] = number >>> 8;
-  bytes[at + 5] = number;
 }

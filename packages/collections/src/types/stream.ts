@@ -76,9 +76,7 @@ export class Stream {
   }
 
   cursorAt(rank: number): Cursor {
-    const cursor = this.entries.cursor();
-    cursor.seekRank(rank);
-    return cursor;
+    return this.entries.cursorAt(rank);
   }
 
   get(id: StreamId): ByteSpan | undefined {
