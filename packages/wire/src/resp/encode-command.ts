@@ -1,8 +1,8 @@
 /** Encodes a client command as a RESP array of bulk strings. Each argument is copied once, into a single array. */
 import { copyBytes } from '@torc/base/bytes';
 
-const ARRAY = 0x2a;
-const BULK = 0x24;
+export const ARRAY = 0x2a;
+export const BULK = 0x24;
 
 /**
  * Encodes a command as a RESP array. String arguments must be ASCII, so pass keys and values as bytes. The array from
@@ -32,14 +32,14 @@ function headerBytes(count: number): number {
   return size;
 }
 
-function writeHeader(bytes: Uint8Array, at: number, type: number, count: number): number {
+export function writeHeader(bytes: Uint8Array, at: number, type: number, count: number): number {
   const end = at + headerBytes(count) - 2;
   bytes[at] = type;
   for (let i = end - 1, rest = count; i > at; i -= 1, rest = Math.floor(rest / 10)) bytes[i] = 0x30 + (rest % 10);
   return writeLineEnd(bytes, end);
 }
 
-function writeLineEnd(bytes: Uint8Array, at: number): number {
+export function writeLineEnd(bytes: Uint8Array, at: number): number {
   bytes[at] = 0x0d;
   bytes[at + 1] = 0x0a;
   return at + 2;

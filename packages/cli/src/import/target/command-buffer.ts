@@ -1,5 +1,6 @@
 /** Encodes many commands into one growing buffer, without allocating for each of them. */
-import { copyBytes } from '@torc/base/bytes';
+import { copyBytes, enlarged } from '@torc/base/bytes';
+import { ARRAY, BULK, writeHeader, writeLineEnd } from '@torc/wire/resp/encode-command';
 
 /** A string must be ASCII. */
 export type CommandArgument = Uint8Array | string;
@@ -9,8 +10,6 @@ export type CommandWriter = Pick<CommandBuffer, 'begin' | 'word' | 'command'>;
 const FIRST_BYTES = 64 * 1024;
 /** Enough for a type byte, a length and two line ends. */
 const FRAME_BYTES = 16;
-const ARRAY = 0x2a;
-const BULK = 0x24;
 
 export class CommandBuffer {
   bytes: Uint8Array = new Uint8Array(FIRST_BYTES);
@@ -20,7 +19,7 @@ export class CommandBuffer {
   /** Starts a command, which the caller completes with `argumentCount` calls of `word`. */
   begin(name: CommandArgument, argumentCount: number): void {
     this.#reserve(FRAME_BYTES);
-    this.#header(ARRAY, argumentCount + 1);
+    this.end = writeHeader(this.bytes, this.end, ARRAY, argumentCount + 1);
     this.commandCount += 1;
     this.word(name);
   }
@@ -28,11 +27,11 @@ export class CommandBuffer {
   word(word: CommandArgument): void {
     const { length } = word;
     this.#reserve(length + FRAME_BYTES);
-    this.#header(BULK, length);
-    const { bytes, end } = this;
+    const { bytes } = this;
+    const end = writeHeader(bytes, this.end, BULK, length);
     if (typeof word === 'string') for (let at = 0; at < length; at += 1) bytes[end + at] = word.charCodeAt(at);
     else copyBytes(word, 0, length, bytes, end);
-    this.#endLine(end + length);
+    this.end = writeLineEnd(bytes, end + length);
   }
 
   command(name: CommandArgument, ...args: readonly CommandArgument[]): void {
@@ -53,25 +52,8 @@ export class CommandBuffer {
     this.commandCount = 0;
   }
 
-  #header(type: number, count: number): void {
-    const { bytes, end } = this;
-    let digits = 1;
-    for (let bound = 10; bound <= count; bound *= 10) digits += 1;
-    bytes[end] = type;
-    for (let at = end + digits, rest = count; at > end; at -= 1, rest = (rest / 10) | 0) bytes[at] = 0x30 + (rest % 10);
-    this.#endLine(end + 1 + digits);
-  }
-
-  #endLine(at: number): void {
-    this.bytes[at] = 0x0d;
-    this.bytes[at + 1] = 0x0a;
-    this.end = at + 2;
-  }
-
   #reserve(moreBytes: number): void {
     if (this.end + moreBytes <= this.bytes.length) return;
-    const larger = new Uint8Array(Math.max(this.end + moreBytes + FIRST_BYTES, 2 * this.bytes.length));
-    larger.set(this.bytes.subarray(0, this.end));
-    this.bytes = larger;
+    this.bytes = enlarged(this.bytes, Math.max(this.end + moreBytes + FIRST_BYTES, 2 * this.bytes.length));
   }
 }
