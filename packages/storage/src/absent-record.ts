@@ -10,14 +10,10 @@ import { winningSiblingIsTombstone, winningSiblingStamp } from '@torc/base/recor
  */
 export const ABSENT_RECORD_VERSION_DOT = { actor: 0, stamp: 1 } as const;
 
+const { actor, stamp } = ABSENT_RECORD_VERSION_DOT;
+
 export const ABSENT_RECORD: Uint8Array = encodeRecord({
-  vector: [
-    {
-      actor: ABSENT_RECORD_VERSION_DOT.actor,
-      since: ABSENT_RECORD_VERSION_DOT.stamp,
-      upto: ABSENT_RECORD_VERSION_DOT.stamp,
-    },
-  ],
+  vector: [{ actor, since: stamp, upto: stamp }],
   siblings: [{ dot: ABSENT_RECORD_VERSION_DOT, tombstone: true, value: new Uint8Array(0) }],
 }).slice();
 

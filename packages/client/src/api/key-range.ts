@@ -203,9 +203,7 @@ export function listingOf<T, Name>(
   const listing = items();
   const toArray = async (...args: unknown[]): Promise<T[]> => {
     checkArguments('toArray', args, 0);
-    const all: T[] = [];
-    for await (const item of listing) all.push(item);
-    return all;
+    return Array.fromAsync(listing);
   };
   return Object.defineProperties(listing, {
     cursor: { get: () => cursor() },

@@ -13,18 +13,13 @@ import {
   requireStandaloneDirectory,
 } from '@torc/ring/membership/enrol';
 import { type ReplicationFactor, replicationFactorOf } from '@torc/ring/membership/initial-replicas';
+import type { PeerSettings } from '../join/peer-network.ts';
 import { requireNoFalseRing } from './false-ring-marker.ts';
 import { requireNoMembersFile } from './members-file.ts';
 import { requireNoCheckpointInSubdirectory } from './saved-checkpoints.ts';
 import { damagedStateFiles, type NodeStart } from './state-files.ts';
-import { membershipFromPeerList, type PeerListEntry, type RingCreationSettings } from '../settings/peer-list.ts';
+import { membershipFromPeerList } from '../settings/peer-list.ts';
 import { type LevelFlags, requireAchievableLevels } from '../settings/level-flags.ts';
-
-interface MemberSettings extends RingCreationSettings {
-  readonly node: string;
-  readonly members: readonly PeerListEntry[];
-  readonly mayFound: boolean;
-}
 
 /** Thrown by the read-only disk. Reaching a write means that the directory passed the checks. */
 export class ReadOnlyDiskError extends DiskError {}
@@ -53,7 +48,7 @@ export function requireNonMemberDirectory(disk: Disk, advice?: Advice): void {
  */
 export async function requireStartableDataDirectory(
   disk: Disk,
-  member: MemberSettings | undefined,
+  member: PeerSettings | undefined,
   levels: LevelFlags,
 ): Promise<void> {
   if (member === undefined) {

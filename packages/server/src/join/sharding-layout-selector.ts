@@ -11,30 +11,24 @@ import { type DirectoryIdentity, readIdentity } from '@torc/ring/membership/iden
 import { readTopology } from '@torc/ring/membership/topology-file';
 import { reenrolDirectoryInExpectedRing, readIdentityIfNeverGreetedPeer } from '@torc/ring/membership/unconfirmed';
 import type { PeerDialer } from '../peer-auth/peer-dialer.ts';
+import type { PeerSettings } from './peer-network.ts';
 import {
   type ShardingLayoutCandidate,
   shardingLayoutCandidates,
   findShardingLayoutOfPeers,
 } from './sharding-layout-candidates.ts';
-import { membershipFromPeerList, type PeerListEntry, type RingCreationSettings } from '../settings/peer-list.ts';
+import { membershipFromPeerList } from '../settings/peer-list.ts';
 
 const POLL_MS = 500;
 
-interface Listed extends RingCreationSettings {
-  readonly node: string;
-  readonly members: readonly PeerListEntry[];
-  readonly mayFound: boolean;
-  readonly foundClusterId?: string;
-}
-
 export class ShardingLayoutSelector {
-  readonly #listed: Listed;
+  readonly #listed: PeerSettings;
   readonly #dialer: PeerDialer;
   readonly #candidates: readonly ShardingLayoutCandidate[];
   #watch: { readonly disk: Disk; onWrongRing(clusterId: string): void } | undefined;
   #timer: Timer | undefined;
 
-  constructor(listed: Listed, dialer: PeerDialer) {
+  constructor(listed: PeerSettings, dialer: PeerDialer) {
     this.#listed = listed;
     this.#dialer = dialer;
     this.#candidates = shardingLayoutCandidates(listed.members, listed);

@@ -76,7 +76,7 @@ export function createServerInfo(
       isMonitor: (session) => info.monitors.has(session),
     }),
     tracker: new Tracker(node, clock, (id) => connections.get(id)),
-    backups: backupsOf(node, clock),
+    backups: { snapshots: new OpenSnapshots(node, clock), builds: new CollectionsBeingRestored(node, clock) },
     scanCursors: new ScanCursors(node.identity.boot, node.identity.actor),
     random: () => options.random(),
     shutdown: () => options.shutdown(),
@@ -112,13 +112,6 @@ function clientRegistryOf(
       if (!pauses.isOn && node.scheduler.counts.preparation === 0) return 0;
       return [...connections.values()].filter(({ isSuspended }) => isSuspended).length;
     },
-  };
-}
-
-function backupsOf(node: ServerInfo['node'], clock: ServerInfo['clock']): ServerInfo['backups'] {
-  return {
-    snapshots: new OpenSnapshots(node, clock),
-    builds: new CollectionsBeingRestored(node, clock),
   };
 }
 

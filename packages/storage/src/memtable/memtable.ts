@@ -123,9 +123,7 @@ export class Memtable implements UndoableMemtable {
 
   /** Returns the newest entry of the key that the entry at `ref` has, or 0 if all its writes were undone. */
   newestOf(ref: number): number {
-    return isEntryReplacedOrRolledBack(this.bytesOf(ref), offsetOfArenaRef(ref))
-      ? this.find(this.keyOf(ref, this.#scratch))
-      : ref;
+    return this.isNewest(ref) ? ref : this.find(this.keyOf(ref, this.#scratch));
   }
 
   /** Returns the arena address (ref) of the key's newest entry, or 0 if there is none. */

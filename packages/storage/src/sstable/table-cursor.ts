@@ -31,7 +31,6 @@ import {
   indexEntryCount,
   indexEntryAt,
   indexLowerBound,
-  TOP_INDEX_PARTITION_HANDLE_OFFSET,
 } from './index-block.ts';
 import { BLOCK_TYPE_DATA, BLOCK_TYPE_INDEX } from './table-format.ts';
 import type { Table } from './table.ts';
@@ -308,11 +307,7 @@ export class TableCursor implements Cursor {
   #settle(): void {
     this.wants = undefined;
     if (this.#held.length === 0) return;
-    const top = this.#table.topIndex;
-    const offset = readBlockHandleOffset(
-      top,
-      indexEntryAt(top, this.#table.partitions, this.#partition) + TOP_INDEX_PARTITION_HANDLE_OFFSET,
-    );
+    const offset = readBlockHandleOffset(this.#table.topIndex, this.#table.indexHandleAt(this.#partition));
     const held = this.#heldOffsets.indexOf(offset);
     if (held >= 0) {
       this.#index = this.#held[held];

@@ -32,7 +32,6 @@ export class TableLookup {
   wants: BlockRequest | undefined = undefined;
 
   filterVerdict: BloomFilterVerdict = 'none';
-  found = false;
 
   pointAt(keyBytes: Uint8Array, keyStart: number, keyEnd: number, hash: number): this {
     this.keyBytes = keyBytes;

@@ -147,7 +147,6 @@ export class Table implements TableIdentity {
     const { keyBytes, keyStart, keyEnd } = lookup;
     lookup.wants = undefined;
     lookup.filterVerdict = 'none';
-    lookup.found = false;
     const { firstKey } = this.meta;
     if (compareBytes(keyBytes, keyStart, keyEnd, firstKey, 0, firstKey.length) < 0) return KEY_NOT_IN_TABLE;
     const partition = this.partitionOf(keyBytes, keyStart, keyEnd);
@@ -165,7 +164,6 @@ export class Table implements TableIdentity {
     const answer = findInBlock(block, this.#entry, keyBytes, keyStart, keyEnd);
     if (answer < 0) throw this.#damaged('malformed data block');
     if (answer === 0) return KEY_NOT_IN_TABLE;
-    lookup.found = true;
     lookup.recordBytes = block;
     lookup.recordStart = this.#entry.recordStart;
     lookup.recordEnd = this.#entry.recordEnd;

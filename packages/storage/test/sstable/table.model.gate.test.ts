@@ -178,7 +178,7 @@ test('a large table is split into index partitions of 4,096 entries, each with i
   const perKey = (meta.filterBytes * 8) / entries.length;
   assert.ok(perKey > 10 && perKey < 10.1);
   const source = new EvictingBlockSource(new SimRandom(1), 0);
-  for (let i = 0; i < entries.length; i += 499) assert.ok(find(table, source, (entries[i] as Entry).key)?.found);
+  for (let i = 0; i < entries.length; i += 499) assert.ok(find(table, source, (entries[i] as Entry).key));
   assert.ok(source.blocks.size < meta.blocks);
 });
 
