@@ -139,7 +139,9 @@ function isSameKey(a: RdbKey, b: RdbKey): boolean {
   return a.db === b.db && Buffer.compare(a.name, b.name) === 0;
 }
 
-/** Converts lazily, because the byte arrays for all elements of a long line would take far more memory than its text. */
+/**
+ * Converts lazily, because the byte arrays for all elements of a long line would take far more memory than its text.
+ */
 function* plainContent(value: unknown, type: CollectionType): Generator<CollectionItemsEvent> {
   if (type === 'hash') {
     const all = Iterator.from(pairsOf(value, 'field', 'value', 'expiresAtMs')).map((pair) => ({

@@ -13,12 +13,11 @@ import {
   requireStandaloneDirectory,
 } from '@torc/ring/membership/enrol';
 import { type ReplicationFactor, replicationFactorOf } from '@torc/ring/membership/initial-replicas';
-import type { PeerSettings } from '../join/peer-network.ts';
 import { requireNoFalseRing } from './false-ring-marker.ts';
 import { requireNoMembersFile } from './members-file.ts';
 import { requireNoCheckpointInSubdirectory } from './saved-checkpoints.ts';
 import { damagedStateFiles, type NodeStart } from './state-files.ts';
-import { membershipFromPeerList } from '../settings/peer-list.ts';
+import { type MemberSettings, membershipFromPeerList } from '../settings/peer-list.ts';
 import { type LevelFlags, requireAchievableLevels } from '../settings/level-flags.ts';
 
 /** Thrown by the read-only disk. Reaching a write means that the directory passed the checks. */
@@ -48,7 +47,7 @@ export function requireNonMemberDirectory(disk: Disk, advice?: Advice): void {
  */
 export async function requireStartableDataDirectory(
   disk: Disk,
-  member: PeerSettings | undefined,
+  member: MemberSettings | undefined,
   levels: LevelFlags,
 ): Promise<void> {
   if (member === undefined) {

@@ -34,12 +34,7 @@ import { PASSWORD_PROBLEM, PASSWORD_REFUSAL, replyTextForJoinRequest } from './j
 import { lacksPasswordOf } from './member-requests.ts';
 import { addressText } from '../settings/node-address.ts';
 import { type AddressOptions, ownAddress, type OwnAddress } from '../settings/own-address.ts';
-import {
-  type PeerListEntry,
-  PeerListError,
-  randomClusterId,
-  type RingCreationSettings,
-} from '../settings/peer-list.ts';
+import { type MemberSettings, type PeerListEntry, PeerListError, randomClusterId } from '../settings/peer-list.ts';
 import { parsePeerRequest } from './peer-requests.ts';
 import { awaitRingCall, falseRingError, newRingRefusal, type RingCall, ringCallOf } from './ring-call.ts';
 import { RingMembershipHandler, type RingMembershipHandlerDeps } from './ring-membership-handler.ts';
@@ -56,15 +51,7 @@ export { ProcessRevertedError, ProcessSupersededError } from '@torc/ring/members
  */
 const TIMEOUT_MS = 1000;
 
-export interface PeerSettings extends RingCreationSettings {
-  readonly node: string;
-  /**
-   * The members with which the ring was created, as returned by `parsePeerList`. Members that were added later are not
-   * listed here; they are recorded in the ring's topology.
-   */
-  readonly members: readonly PeerListEntry[];
-  /** Whether this node may create a new cluster if its data directory has never been used. */
-  readonly mayFound: boolean;
+export interface PeerSettings extends MemberSettings {
   /** Whether this node is the ring's only founder. It may then keep the data that it stored as a standalone node. */
   readonly isSoleFounder?: boolean;
   /** Whether the node was told to create the ring or to join it. Omitted for a member that is listed in `--peers`. */

@@ -7,7 +7,7 @@ import { Counter, Gauge, Histogram, Registry } from 'prom-client';
 import { CROSS_SLOT_METRICS } from './cross-slot-metrics.ts';
 import { ENGINE_METRICS } from './engine-metrics.ts';
 import { EVENT_LOOP_METRICS } from './event-loop-metrics.ts';
-import type { Labels, Metric, Sample } from './metric.ts';
+import type { Labels, Metric } from './metric.ts';
 import { takeMetricsSnapshot, type MetricSources } from './metrics-snapshot.ts';
 import { BACKGROUND_PACING_METRICS } from './background-pacing-metrics.ts';
 import { PROCESS_METRICS } from './process-metrics.ts';
@@ -74,7 +74,7 @@ function linesOf<From>(metric: Metric<From>, now: From): Line[] {
   }
   const read = metric.read(now);
   if (typeof read === 'number') return [{ labels: {}, value: read }];
-  if (Array.isArray(read)) return read.map(([labels, value]: Sample) => ({ labels, value }));
+  if (Symbol.iterator in read) return read.map(([labels, value]) => ({ labels, value }));
   const [label = ''] = metric.labels ?? [];
   return Object.entries(read).flatMap(([of, value]) => (value === undefined ? [] : { labels: { [label]: of }, value }));
 }

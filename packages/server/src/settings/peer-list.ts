@@ -75,6 +75,17 @@ export interface RingCreationSettings extends Partial<InitialShardingLayouts> {
   readonly replicas?: ReplicationFactor | undefined;
 }
 
+export interface MemberSettings extends RingCreationSettings {
+  readonly node: string;
+  /**
+   * The members with which the ring was created, as returned by `parsePeerList`. Members that were added later are not
+   * listed here; they are recorded in the ring's topology.
+   */
+  readonly members: readonly PeerListEntry[];
+  /** Whether this node may create a new cluster if its data directory has never been used. */
+  readonly mayFound: boolean;
+}
+
 /**
  * Builds the membership that this node expects its data directory to have. `enrol` stores it in a new directory, or
  * compares it with an existing one.
