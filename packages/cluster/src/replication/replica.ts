@@ -266,6 +266,9 @@ export class Replica {
 
   #assertTransition(next: Role): void {
     const { kind } = this.#role;
+    const led = this.#role.kind === 'leader' ? this.#role.state : undefined;
+    assert(led?.group === undefined, 'I7: a leader leaves its commit group before its term ends');
+    assert(led === undefined || led.waits.length === 0, 'no command waits for a term that has ended');
     if (next.kind === 'leaderless') return;
     assert(kind !== 'leader', 'I2: a leader steps down before it takes another role');
     const term = next.kind === 'leader' ? next.state.term : next.term;
@@ -276,6 +279,11 @@ export class Replica {
     assert(
       isComplete || (next.kind === 'follower' && next.copying !== undefined),
       'I4: only a complete copy is elected or caught up',
+    );
+    const hasOwnPosition = next.kind === 'candidate' || (next.kind === 'follower' && next.copying !== undefined);
+    assert(
+      hasOwnPosition || compareTerms(this.copy.at.term, term) === 0,
+      'I6: a copy gets the entries of its own term',
     );
     if (next.kind === 'follower') return;
     assert(order === 0, 'I1: a candidate or leader has promised no higher term');

@@ -54,10 +54,10 @@ test('an ack that cannot be piggybacked on an append is sent alone, and cancels 
 test("a leader that steps down drops its partition's unsent entries, and leaves appends already sent intact", () => {
   const stream = new OutgoingStreams().open(2, STREAM);
   const entries = [1, 2, 1, 3].map((partition, n) => ({ partition, changes: new Uint8Array(90 * n + 1).fill(n) }));
-  const appends = [9, 1].map((left) => {
+  const appends = [9, 1].map((left, at) => {
     for (const { partition, changes } of entries) stream.addEntry(partition, byteRangeOfRecordChanges(changes));
     stream.leave(left);
-    return stream.append(HEAD) as Append;
+    return stream.append({ ...HEAD, number: at + 1 }) as Append;
   });
   assert.deepEqual(
     appends.map((append) => unpackEntries(append.entries)),

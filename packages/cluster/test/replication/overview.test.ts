@@ -27,7 +27,7 @@ function ledWith(partition: number, serves: boolean, ...caughtUp: readonly numbe
   const state = new LeaderState(replica, TERM, 1, 0);
   state.serves = serves;
   replica.promised = TERM;
-  replica.copy = { ...replica.copy, state: 'whole' };
+  replica.copy = { ...replica.copy, state: 'whole', at: { term: TERM, number: 1 } };
   replica.role = { kind: 'candidate', term: TERM, votes: new Map(), dueMs: 0 };
   replica.role = { kind: 'leader', state };
   const streams = caughtUp.map((to) => new OutgoingStreams().open(to, { boot: 1, count: to }));

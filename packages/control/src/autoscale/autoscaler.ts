@@ -194,6 +194,8 @@ export class Autoscaler {
     const observed = withManagedNodesMarked(snapshot.observation, provider);
     const inputs = isBusy || isOutdated ? { ...observed, isChanging: true } : observed;
     const { decision, memory } = decideScaling(policy, before, inputs, clock.monotonicMs());
+    assert(decision.action === 'hold' || !inputs.isChanging, 'the autoscaler makes one change at a time');
+    assert(decision.action !== 'remove' || inputs.isReplicated, 'only a fully replicated ring shrinks');
     this.#memory = memory;
     this.#record({ timeMs: clock.wallMs(), ...decision, ...(await this.#act(decision)), inputs });
   }
@@ -232,6 +234,7 @@ export class Autoscaler {
       this.#fail(`${node.name} has not joined within ${joinTimeoutMs / 1000} s and will be stopped: see its log`);
     }
     assert(this.#isActive, 'only the active autoscaler stops nodes');
+    assert(!ring.members.includes(node.name), 'a node is stopped only after it has left the ring');
     const problem = await problemOf(provider.stop(node));
     outsider.attempts += 1;
     if (problem === undefined || outsider.attempts >= STOP_ATTEMPTS) this.#nonMembers.delete(node.name);
@@ -241,6 +244,7 @@ export class Autoscaler {
   async #act({ action, db }: ScalingDecision): Promise<Outcome> {
     const { clock, policy, provider } = this.#deps;
     if (action === 'hold') return {};
+    assert(this.#isActive, 'only the active autoscaler changes the ring');
     if (provider === undefined) return { outcome: 'advised' };
     if (this.#refused?.action === action && clock.monotonicMs() < this.#refused.untilMs) return this.#refused.outcome;
     const outcome = await (db !== undefined

@@ -152,8 +152,10 @@ export class HeatBalancer {
       return { partition, heat, candidates };
     });
     const steering = spreadLeaders(nodes, heated, this.#steering);
-    for (const [partition, node] of steering)
+    for (const [partition, node] of steering) {
       assert(partitions.countedOf(partition).includes(node), 'a partition is steered only to a counted replica');
+      assert(nodes.includes(node), 'no partition is steered to a member that leads none');
+    }
     return steering;
   }
 }

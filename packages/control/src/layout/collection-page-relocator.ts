@@ -8,6 +8,7 @@
  * 2. It first waits for the long runs that were open then, whose writes may still include such a `RENAME`.
  * 3. It counts only in the term in which it began, and only while none of this node's writes is rolled back.
  */
+import { assert } from '@torc/base/assert';
 import { DamageError } from '@torc/base/errors';
 import { slotOf } from '@torc/base/position';
 import {
@@ -141,6 +142,10 @@ export class CollectionPageRelocator {
       for (const collection of misplaced) await this.#relocate(pass, collection);
       await node.engine.pause();
     }
+    assert(
+      earlier.every(({ end }) => end !== undefined),
+      'a finished pass has waited for the earlier long runs',
+    );
     pass.state = 'done';
   }
 

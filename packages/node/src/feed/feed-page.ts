@@ -1,4 +1,5 @@
 /** The cursor of a change feed, and how the leaders' shares make up a page (`docs/internals/change-feed.md`). */
+import { assert } from '@torc/base/assert';
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { readU32 } from '@torc/base/bytes';
@@ -95,6 +96,7 @@ export function encodeFeedCursor({ db, ids, places, checks = 0, scope }: FeedCur
   for (const word of scope === undefined ? [ids] : [ids, checks, scope.selection, scope.rights]) writer.u32(word);
   for (const [at, { group, number, check }] of places.entries()) {
     const step = group - (places[at - 1]?.group ?? -1);
+    assert(step > 0, 'a cursor has its logs in order, and each once');
     if (scope !== undefined && step > 1) writer.u8(0);
     if (scope === undefined || step > 1) writer.varint(step);
     writer.varint(number);

@@ -7,6 +7,7 @@
  * 3. It also reads at intervals, which repairs a lost wake-up and keeps the readers' cursors within the retention.
  * 4. It closes after an interval without readers.
  */
+import { assert } from '@torc/base/assert';
 import { latin1Text } from '@torc/base/bytes';
 import type { Timer } from '@torc/base/ports/clock';
 import { runInBackground } from '@torc/storage/background-errors';
@@ -138,7 +139,10 @@ export class FeedTail {
       const failure = this.#arm();
       this.#isDue = false;
       const number = (this.begunReads += 1);
-      const page = failure ?? (await this.#read(this.position?.cursor));
+      const { position } = this;
+      const page = failure ?? (await this.#read(position?.cursor));
+      assert(number === this.begunReads, 'a tail has one read at a time');
+      assert(position === this.position, 'a page begins where the previous one ended');
       if ('error' in page) this.#fail(page);
       else {
         this.lastRead = { number, isCurrent: page.isCurrent };

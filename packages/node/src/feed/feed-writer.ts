@@ -29,6 +29,8 @@ const NO_KEY = new Uint8Array(0);
 class UnloggedChanges implements LogId {
   readonly db: number;
   group = 0;
+  /** The log batch that has the changed records. */
+  batch = 0;
   readonly current = new ByteWriter();
   /** The changes of the entries before the current one. */
   earlier: Uint8Array[] = [];
@@ -110,14 +112,18 @@ export class FeedWriter {
     assert(changes.isEmpty || changes.group === group, 'the unlogged changes of a database lie in one partition');
     if (!changes.isEmpty) return changes;
     changes.group = group;
+    changes.batch = this.#deps.engine.openBatch;
     this.#unlogged.push(changes);
     return changes;
   }
 
   #logAll(): void {
+    const { engine } = this.#deps;
     for (let changes; (changes = this.#unlogged.pop()) !== undefined; changes.clear()) {
       try {
         this.#log(changes);
+        // A rollback discards the open batch.
+        assert(engine.openBatch === changes.batch || engine.refusedBatches > 0, 'names commit with their changes');
       } catch (error) {
         // The commit log has stopped, so the changes are lost too.
         if (!(error instanceof Refusal)) throw error;

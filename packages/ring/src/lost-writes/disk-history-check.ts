@@ -14,6 +14,7 @@
  * 6. A greeting ends the isolation, and not every peer can tell that a disk is outdated. So a node with hints under a
  *    slow clock first asks all members, for a limited time.
  */
+import { assert } from '@torc/base/assert';
 import { readU32 } from '@torc/base/bytes';
 import type { Random } from '@torc/base/ports/random';
 import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
@@ -240,6 +241,7 @@ export class DiskHistoryCheck implements DiskHistory {
     const added = byKey.map((ofKey, index): Hint => {
       const { hint, key } = ofKey[0] as DecodedHint;
       const firstStamp = ofKey.reduce((lowest, one) => Math.min(lowest, one.hint.stamp), hint.stamp);
+      assert(hint.id.node === identity.actor, 'a node restamps only its own hints');
       const records = ofKey.map(({ record }) => record);
       const changes = new ChangeListWriter();
       changes.record(key, encodeRecord(restampedRecord(records, { actor, firstStamp, rankOf, nextStamp })));

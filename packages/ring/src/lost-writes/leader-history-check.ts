@@ -15,6 +15,8 @@
  * 6. After a fork, witnesses and log positions can agree while records differ. So a proof is reported to the voters,
  *    which start a new generation. A replica of an earlier generation always takes step 2.
  */
+import { compareKeys } from '@torc/storage/key';
+import { assert } from '@torc/base/assert';
 import { DamageError } from '@torc/base/errors';
 import { logPositionOf, tombstonePurgeHorizonOf } from '@torc/cluster/replication/persisted-state';
 import type { Replica, ReplicaConfiguration } from '@torc/cluster/replication/replica';
@@ -106,6 +108,8 @@ export class LeaderHistoryCheck {
 
   /** Whether the leader of `term` may overwrite the replica. If that is unknown, this starts the check. */
   mayFollow(replica: Replica, term: Term): boolean {
+    assert(replica.copy.state === 'whole', 'only a complete replica checks a leader');
+    assert(term.placement === replica.placement.number, 'only a leader of the current placement is checked');
     return !this.#isNeeded(replica, term) || this.#begin(replica, term);
   }
 
@@ -343,6 +347,7 @@ export class LeaderHistoryCheck {
         await file.save(this.#stored.linesOf(answer.missing.filter((write) => !isUncertain(write))));
         await uncertainFile.save(this.#stored.linesOf(answer.missing.filter(isUncertain)));
         if (page.next === undefined) return isCurrent();
+        assert(scan.from === undefined || compareKeys(scan.from, page.next) < 0, 'the check of all records advances');
         scan.from = page.next;
       }
     }

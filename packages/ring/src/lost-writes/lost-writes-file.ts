@@ -88,11 +88,13 @@ export class LostWritesFile {
       const sizeBytes = before.length + text.length;
       const line = sizeBytes < maxFileBytes ? source(Math.max(maxValuesBytes - sizeBytes, 0)) : '';
       assert(line.indexOf('\n') === line.length - 1, 'a saved key is one whole line');
+      assert(!/[\x80-\uffff]/.test(line), 'a saved line is ASCII, so its length is its size');
       if (lastLines.get(keyPartOf(line)) !== line) text += line;
       lastLines.set(keyPartOf(line), line);
     }
     if (text === '') return;
     const bytes = concatBytes([before, asciiBytes(text)]);
+    assert(bytes.length <= 2 * maxFileBytes, 'the file stays small enough to be read again');
     await replaceSmallFile(this.#disk, path, bytes);
     this.#saved = summaryOf(bytes, this.#kind);
     this.#probe.reached('lost writes: saved');

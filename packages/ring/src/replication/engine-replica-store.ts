@@ -307,6 +307,7 @@ export class EngineReplicaStore implements ReplicaStore {
   }
 
   put(partition: number, changes: EncodedRecordChanges, at: LogPosition): void {
+    assert(!this.isMidCommand, 'a catch-up is applied between commands');
     this.#state.beforeCatchUp(partition, at);
     const isApplied = this.#records.put(changes);
     if (this.#patches.failedOffsets.splice(0).length > 0 || !isApplied) this.failedPartitions.push(partition);
@@ -345,11 +346,13 @@ export class EngineReplicaStore implements ReplicaStore {
   }
 
   pageOfKeys(partition: number, keys: EncodedKeys): RecordPageForKeyList | undefined {
+    assert(!this.isMidCommand, 'a piece has no change that is not in a log entry yet');
     const partitions = this.#partitions();
     return this.#records.pageOfKeys(partition, keys, (start) => partitions.ofKey(keys, start) === partition);
   }
 
   valuesOf(partition: number, keys: readonly EncodedKeys[]): EncodedRecordChanges | undefined {
+    assert(!this.isMidCommand, 'a catch-up has no change that is not in a log entry yet');
     const partitions = this.#partitions();
     const own = decodeDistinctKeys(keys).filter((key) => partitions.ofKey(key, 0) === partition);
     return this.#records.valuesOf(partition, own);
@@ -384,6 +387,7 @@ export class EngineReplicaStore implements ReplicaStore {
   /** Deletes the records of replicas that are durably marked as incomplete. They must take no records meanwhile. */
   clear(partitions: readonly number[]): void {
     for (const partition of partitions) {
+      assert(this.#state.found(partition)?.copy.state === 'behind', 'only a released replica is cleared');
       this.#clearing.add(partition);
       this.dropped.add(partition, this.#partitions().rangesOf(partition));
     }

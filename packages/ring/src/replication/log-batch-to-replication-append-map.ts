@@ -75,6 +75,8 @@ export class LogBatchToReplicationAppendMap {
 
   #agree(): void {
     const first = this.#pending.at(0);
-    this.agreedBatch = first === undefined || first.batch > this.#durableBatch ? this.#durableBatch : first.batch - 1;
+    const agreed = first === undefined || first.batch > this.#durableBatch ? this.#durableBatch : first.batch - 1;
+    assert(agreed >= this.agreedBatch, 'a committed batch stays committed');
+    this.agreedBatch = agreed;
   }
 }

@@ -404,6 +404,7 @@ export class ReplicationHost {
   #restart(): void {
     if (!this.#lifecycle.allows('restart')) return;
     const { clock, peers, ring } = this.#deps;
+    assert(!this.store.isMidCommand, 'the protocol restarts between commands');
     this.#restarts += 1;
     this.store.refused();
     this.#deps.onAbandoned(this.#committedBatch);

@@ -13,6 +13,7 @@
  *    older than every member's `horizon`. All replicas have received the tombstone by then, so a read that merges
  *    replicas cannot resurrect the deleted value.
  */
+import { assert } from '@torc/base/assert';
 import { Refusal } from '@torc/base/errors';
 import { HYBRID_CLOCK_STAMPS_PER_MS, stampFromWallMs, wallMsFromStamp } from '@torc/base/record/dot';
 import type { GossipedMemberStatus } from '@torc/cluster/gossip/messages';
@@ -147,6 +148,7 @@ export class TombstoneHorizon implements RingPurges {
     stamps.advance();
     const max = Math.min(stamps.last, this.#stampBeforeGrace(), this.#deps.oldestUnanswered());
     const oldestStamp = this.#secureStamps() ? leadership.hints.smallestStamp(max) : this.#facts.oldestStamp;
+    assert(oldestStamp <= stamps.last, 'a member promises no stamp that it has not reached');
     leadership.observeSmallest(this.#lowest('oldestStamp'));
     const limit = this.#deps.hasUncheckedReplicas?.() === true ? this.#facts.horizon : Number.MAX_SAFE_INTEGER;
     this.#facts = { oldestStamp, horizon: Math.min(leadership.lowestHorizon, limit) };

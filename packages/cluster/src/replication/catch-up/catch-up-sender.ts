@@ -281,11 +281,13 @@ export class CatchUpSender implements CatchUpDriver {
 
   #beginFullCopy(
     stream: OutgoingStream,
-    { partition, replica, term }: LeaderState,
+    { group, partition, replica, term }: LeaderState,
     inPlace: boolean,
     inventory: ReplicaStateForNewLeader,
   ): void {
     const { state } = inventory;
+    const isCounted = group?.followers.includes(stream) === true;
+    assert(!isCounted || this.#context.flaws.countsBeforeCatchUp, 'I9: a follower is not counted during a full copy');
     const isSound = state === 'whole' && replica.copy.state === 'whole' && !stream.diverged.has(partition);
     stream.diverged.delete(partition);
     if (isSound) stream.addProbe({ partition, term, from: undefined });
@@ -413,7 +415,8 @@ export class CatchUpSender implements CatchUpDriver {
    * Returns the keys that the leader or the follower changed since the follower's last known commit, or `undefined` if
    * some are not known.
    */
-  #changedKeys({ backlog }: LeaderState, { commit, tail }: ReplicaStateForNewLeader): EncodedKeys[] | undefined {
+  #changedKeys({ backlog }: LeaderState, { commit, state, tail }: ReplicaStateForNewLeader): EncodedKeys[] | undefined {
+    assert(state === 'whole', 'only a complete copy is caught up by its changed keys');
     const { store, flaws, probe } = this.#context;
     const missed = backlog.reaches(commit) ? [] : backlog.missed?.after(commit);
     if (missed === undefined) return undefined;

@@ -2,6 +2,7 @@
  * The follower's end of the replication stream from one leader. It tracks the lease granted to that leader, and the
  * acknowledgements that cannot be sent until the local disk has synced.
  */
+import { assert } from '@torc/base/assert';
 import { PartitionMap } from '../../ring/partition-map.ts';
 import type { Backlog } from '../backlog.ts';
 import type { PersistedReplicationStreamState, ReplicationStreamId } from '../persisted-state.ts';
@@ -81,6 +82,8 @@ export class IncomingStream {
    * Schedules the acknowledgement of the append `number`, to be sent once the local storage batch `batch` is on disk.
    */
   scheduleAck(batch: number, number: number, echoMs: number): void {
+    const lastBatch = this.#due.at(-1)?.batch ?? batch;
+    assert(batch >= lastBatch || batch === NO_STORAGE_BATCH_NUMBER, 'acknowledgements wait for their batches in order');
     this.#due.push({ batch, number, echoMs });
     this.#echoMs = echoMs;
   }

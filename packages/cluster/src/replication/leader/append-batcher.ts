@@ -11,6 +11,7 @@
  * 4. Nothing is delayed while commands are waiting for more replicas than a majority.
  * 5. An append whose writes were all acknowledged as hints may be delayed for every follower, at any load.
  */
+import { assert } from '@torc/base/assert';
 import type { ReplicationProtocolContext } from '../protocol-context.ts';
 import type { ReplicaSetCommitState } from './commits.ts';
 import type { OutgoingStream } from './outgoing-stream.ts';
@@ -133,6 +134,7 @@ function chooseMajority({ followers, majority }: ReplicaSetCommitState, nowMs: n
     stream.isUrgent = true;
     chosen += 1;
   }
+  assert(chosen >= Math.min(needed, followers.length), 'a majority gets an awaited append at once');
 }
 
 function fasterThan(roundTripMs: number, followers: readonly OutgoingStream[], nowMs: number): number {

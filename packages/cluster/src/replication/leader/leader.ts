@@ -141,6 +141,8 @@ export class Leader {
       if (state !== undefined) state.streams = state.streams.filter((other) => other !== stream);
       this.#regroup(partition);
     }
+    const isCounted = this.#states.values().some(({ group }) => group?.followers.includes(stream));
+    assert(!isCounted || this.#context.flaws.countsRemoved, 'I7: an ended stream counts towards no commit');
   }
 
   streamTo(node: number): OutgoingStream | undefined {

@@ -217,6 +217,7 @@ export class OutgoingStream {
   readonly #carried = new PartitionMap<boolean>();
   sentCommit = 0;
   #sentHorizon = 0;
+  #sentNumber = 0;
   /** Estimated size of the append being assembled. */
   #sizeBytes = 0;
   readonly #entries = new EntriesWriter();
@@ -390,6 +391,9 @@ export class OutgoingStream {
   }
 
   addPiece(piece: FullCopyChunk): void {
+    const progress = this.#progress.get(piece.partition);
+    assert(piece.isFirst !== this.carries(piece.partition), 'I9: a full copy begins before its follower gets entries');
+    assert(progress?.phase !== 'sending-pieces' || !progress.isLast, 'I9: no piece follows the last one');
     this.#sizeBytes += estimateMessageItemBytes(piece);
     this.#openControl().pieces.push(piece);
   }
@@ -424,6 +428,12 @@ export class OutgoingStream {
     if (!this.#isForced && this.#entries.isEmpty) return undefined;
     assert(head.horizon >= this.#sentHorizon, 'the horizon that a follower is sent never falls');
     const control = this.#control;
+    assert(
+      this.#sizeBytes === 0 || head.number > this.#sentNumber,
+      'I7: no earlier acknowledgement covers new records',
+    );
+    assert(head.committed >= this.sentCommit, 'I7: the commit number that a follower is sent never falls');
+    assert(this.isUrgent || control === undefined, 'only log entries are deferred');
     const append: Append = {
       type: 'append',
       stream: this.name,
@@ -451,6 +461,7 @@ export class OutgoingStream {
     this.#sizeBytes = 0;
     this.sentCommit = head.committed;
     this.#sentHorizon = head.horizon;
+    this.#sentNumber = head.number;
     return append;
   }
 }

@@ -166,6 +166,7 @@ export class HintRecords {
   }
 
   eraseForgotten(count: number = this.#forgotten.length): void {
+    assert(count <= this.#forgotten.length, 'a place that is reused no longer counts as unused');
     const places = this.#forgotten.splice(0, count);
     this.#unusedCount = this.#forgotten.length;
     for (const place of places) this.#records.remove(place, 'hint');
@@ -201,6 +202,7 @@ export class HintRecords {
     const { bucket } = ofKey.key;
     this.#liveBytesByDb.set(bucket, this.liveBytesOf(bucket) + liveBytes - ofKey.liveBytes);
     ofKey.liveBytes = liveBytes;
+    assert(this.liveBytesOf(bucket) >= liveBytes, 'a database counts the bytes of each of its hinted keys');
   }
 }
 

@@ -11,6 +11,7 @@
  * 2. `fromBatch` and `endBatch` are written after the keys, and take effect only once they are durable.
  * 3. An archive record is removed when the changes to all of its keys are committed, or when its partition is dropped.
  */
+import { assert } from '@torc/base/assert';
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import type { BacklogEntry } from '@torc/cluster/replication/backlog';
@@ -92,6 +93,7 @@ export class UncommittedKeyArchive {
     for (const ofPartition of Map.groupBy(keys.all(), ({ partition }) => partition).values())
       this.#putKeys(ofPartition);
     const span = { fromBatch, endBatch };
+    assert(fromBatch >= this.#span.fromBatch, 'the archive never claims batches that it has skipped');
     this.#putSpan(span);
     const batch = this.#engine.openBatch;
     if (this.#engine.commitNow() >= batch) this.#span = span;
