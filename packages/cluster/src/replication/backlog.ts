@@ -131,11 +131,10 @@ export class Backlog {
   /** The keys of the last entry that a trim has dropped from an otherwise empty list. */
   #lastDropped: EncodedKeys | undefined;
 
-  constructor(copier: ChangedKeyCopier, since: LogPosition, entries: readonly BacklogEntry[] = []) {
+  constructor(copier: ChangedKeyCopier, since: LogPosition) {
     this.#copier = copier;
     this.#since = since;
     this.#term = since.term;
-    for (const { at, changes } of entries) this.add(at, changes);
   }
 
   get since(): LogPosition {

@@ -162,12 +162,7 @@ export class Outbox {
    * are sent only once those hints are durable.
    */
   hints(to: number): MutableHints {
-    let hints = this.#hints.get(to);
-    if (hints === undefined) {
-      hints = { keep: [], kept: [], give: [], taken: [] };
-      this.#hints.set(to, hints);
-    }
-    return hints;
+    return this.#hints.getOrInsertComputed(to, () => ({ keep: [], kept: [], give: [], taken: [] }));
   }
 
   /** Whether there are messages for `sendAcks`, `seal` or `takeSent`. */
@@ -234,10 +229,5 @@ export function piggybackedAckToAckMessage({ stream, number, echoMs }: Piggyback
 }
 
 function ballotOf(ballots: Map<number, MutableBallot>, to: number): MutableBallot {
-  let ballot = ballots.get(to);
-  if (ballot === undefined) {
-    ballot = { voteRequests: [], votes: [], refusals: [] };
-    ballots.set(to, ballot);
-  }
-  return ballot;
+  return ballots.getOrInsertComputed(to, () => ({ voteRequests: [], votes: [], refusals: [] }));
 }

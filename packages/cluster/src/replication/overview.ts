@@ -38,13 +38,10 @@ export function replicationOverviewOf({
   const [behind, missed] = [new Map<number, number>(), new Map<number, number>()];
   for (const { role } of replicas.values()) {
     if (role.kind === 'follower') follows += 1;
-    if (role.kind !== 'leader') {
-      leaderless += role.kind === 'follower' ? 0 : 1;
-      continue;
-    }
-    const { absentSince, group, serves, touched, writes } = role.state;
-    if (serves) leads += 1;
+    else if (role.kind === 'leader' && role.state.serves) leads += 1;
     else leaderless += 1;
+    if (role.kind !== 'leader') continue;
+    const { absentSince, group, touched, writes } = role.state;
     for (const [node, since] of absentSince) {
       behind.set(node, (behind.get(node) ?? 0) + 1);
       missed.set(node, (missed.get(node) ?? 0) + writes - since);

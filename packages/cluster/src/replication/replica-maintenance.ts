@@ -12,7 +12,7 @@ import { type ReplicaDataStatus, logPositionOf, type LogRangeWithoutPartitionWri
 import type { DivergedFollowerRepairMode } from './leader/outgoing-stream.ts';
 import { ZERO_POSITION, type LogPosition } from './position.ts';
 import type { PartitionRecoveryStep, ReplicaStateForPartitionRecovery } from './recovery-plan.ts';
-import type { Replica } from './replica.ts';
+import { EMPTY_REPLICA_STATE, type Replica } from './replica.ts';
 import { compareTerms, type Term } from './term.ts';
 
 /**
@@ -239,13 +239,7 @@ export class ReplicaMaintenance {
     }
     const { state, horizon } = replica.copy;
     if (state === 'whole' || state === 'old' || replica.role.kind !== 'leaderless') return false;
-    replica.copy = {
-      state: step === 'merge' ? 'old' : 'behind',
-      at: ZERO_POSITION,
-      commit: ZERO_POSITION,
-      horizon,
-      stream: undefined,
-    };
+    replica.copy = { ...EMPTY_REPLICA_STATE, state: step === 'merge' ? 'old' : 'behind', horizon };
     replica.backlog = new Backlog(store, ZERO_POSITION);
     replica.base = 0;
     replica.role.dueMs = nowMs + MERGE_AFTER_MS;

@@ -82,13 +82,7 @@ export const RESTORED_REPLICA_STATE: ReplicaDataState = {
   stream: undefined,
 };
 
-export const EMPTY_REPLICA_STATE: ReplicaDataState = {
-  state: 'empty',
-  at: ZERO_POSITION,
-  commit: ZERO_POSITION,
-  horizon: 0,
-  stream: undefined,
-};
+export const EMPTY_REPLICA_STATE: ReplicaDataState = { ...RESTORED_REPLICA_STATE, state: 'empty' };
 
 export class Replica {
   readonly partition: number;

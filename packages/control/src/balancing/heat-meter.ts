@@ -166,8 +166,7 @@ export function partitionHeat(slots: Iterable<SlotHeat>, leaders: Pick<RouterApi
   for (const { db, slot, write, read, copy } of slots) {
     const partition = leaders.partitionAt(db, slot * (2 ** 32 / SLOT_COUNT));
     if (partition === undefined) continue;
-    let sum = sums.get(partition);
-    if (sum === undefined) sums.set(partition, (sum = { partition, write: 0, read: 0, copy: 0 }));
+    const sum = sums.getOrInsertComputed(partition, () => ({ partition, write: 0, read: 0, copy: 0 }));
     sum.write += write;
     sum.read += read;
     sum.copy += copy;

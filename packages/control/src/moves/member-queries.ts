@@ -19,6 +19,7 @@ import type { ReplicationHost } from '@torc/ring/replication/replication-host';
 import type { PickNodeDependencies } from '@torc/ring/shared-parts';
 
 const TIMEOUT_MS = 1000;
+const NOT_VERIFIED = refusalReply('rebuilding', 'this node has not verified its data with its peers yet');
 
 /**
  * How long a leaving member keeps running by default. Cluster clients refresh the slot map every 5 s, and load
@@ -110,8 +111,7 @@ type DiskUsageReply = Omit<DrainStatusReply, 'id' | 'stamp'>;
 function answerDiskUsage(deps: MemberQueriesDeps, partitions: readonly number[], hasDrained: boolean): ReplyBody {
   const { engine, leaders } = deps;
   const maintenance = leaders.trusted?.maintenance;
-  if (maintenance === undefined)
-    return refusalReply('rebuilding', 'this node has not verified its data with its peers yet');
+  if (maintenance === undefined) return NOT_VERIFIED;
   const reached = partitions.flatMap((partition) => {
     const report = maintenance.reportOf(partition);
     return report?.state === 'whole' ? [{ partition, placement: report.position.term.placement }] : [];
@@ -143,8 +143,7 @@ function leavingChange(ring: RingView): number {
 /** This member's free space, and the state of the partitions that it leads. */
 function answerSurvey(deps: MemberQueriesDeps, partitions: readonly number[]): ReplyBody {
   const maintenance = deps.leaders.trusted?.maintenance;
-  if (maintenance === undefined)
-    return refusalReply('rebuilding', 'this node has not verified its data with its peers yet');
+  if (maintenance === undefined) return NOT_VERIFIED;
   const served = partitions.flatMap((partition) => {
     const report = maintenance.leaderReportOf(partition);
     return report === undefined ? [] : [{ partition, ...report }];

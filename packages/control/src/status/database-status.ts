@@ -99,9 +99,7 @@ export function databaseStatus(
     bytes: perReplica('bytes'),
     leader: leader === undefined ? null : ring.nameOf(leader),
     use: layout === 'unsharded' ? node.uses.of(db) : null,
-    ...cacheFieldOf(node, db),
-    ...levelsFieldOf(node, db),
-    ...keyIndexFieldOf(node, db),
+    ...settingsOf(node, db),
     ...(pendingMembers.length > 0 && { pendingMembers }),
   };
 }
@@ -133,33 +131,17 @@ export function standaloneDatabases(node: TorcNode): DatabaseStatus[] {
   return sizes.map(({ db, keys, bytes }, at) => {
     const { name } = buckets[at] as Bucket;
     const use = uses.of(db);
-    return {
-      db,
-      name,
-      layout: 'unsharded',
-      isClosed: false,
-      keys,
-      bytes,
-      leader: null,
-      use,
-      ...cacheFieldOf(node, db),
-      ...levelsFieldOf(node, db),
-      ...keyIndexFieldOf(node, db),
-    };
+    return { db, name, layout: 'unsharded', isClosed: false, keys, bytes, leader: null, use, ...settingsOf(node, db) };
   });
 }
 
-function cacheFieldOf({ evictor }: TorcNode, db: number): Pick<DatabaseStatus, 'cache'> {
-  const own = evictor.status().budgets.find((budget) => budget.db === db);
-  return own === undefined ? {} : { cache: { maxBytes: own.maxBytes, policy: own.policy, liveBytes: own.liveBytes } };
-}
-
-function keyIndexFieldOf({ engine }: TorcNode, db: number): Pick<DatabaseStatus, 'keyIndex'> {
-  const own = engine.parts.keyIndex.status().find((one) => one.db === db);
-  return own === undefined ? {} : { keyIndex: { state: own.state, sizeBytes: own.sizeBytes, progress: own.progress } };
-}
-
-function levelsFieldOf(node: TorcNode, db: number): Pick<DatabaseStatus, 'levels'> {
+function settingsOf(node: TorcNode, db: number): Pick<DatabaseStatus, 'cache' | 'levels' | 'keyIndex'> {
+  const cache = node.evictor.status().budgets.find((budget) => budget.db === db);
   const levels = node.levels.ofDatabase(db);
-  return Object.keys(levels).length === 0 ? {} : { levels };
+  const index = node.engine.parts.keyIndex.status().find((one) => one.db === db);
+  return {
+    ...(cache && { cache: { maxBytes: cache.maxBytes, policy: cache.policy, liveBytes: cache.liveBytes } }),
+    ...(Object.keys(levels).length > 0 && { levels }),
+    ...(index && { keyIndex: { state: index.state, sizeBytes: index.sizeBytes, progress: index.progress } }),
+  };
 }

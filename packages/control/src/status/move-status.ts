@@ -71,6 +71,5 @@ const followerCounts = new WeakMap<PlacementClassTargetReplicas, number | undefi
 
 function cachedExcessiveFollowersOf(targets: PlacementClassTargetReplicas | undefined): number | undefined {
   if (targets === undefined) return undefined;
-  if (!followerCounts.has(targets)) followerCounts.set(targets, excessiveFollowersOf(targets.replicas));
-  return followerCounts.get(targets);
+  return followerCounts.getOrInsertComputed(targets, () => excessiveFollowersOf(targets.replicas));
 }

@@ -21,15 +21,15 @@ import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
 import { actorIdForHintedHandoffWrites, HYBRID_CLOCK_STAMPS_PER_MS, stampFromWallMs } from '@torc/base/record/dot';
 import type { Sibling, TorcRecord } from '@torc/base/record/record';
 import type { Hint } from '@torc/cluster/replication/messages';
-import { EngineKey } from '@torc/storage/key';
 import type { DiskHistoryReply, DiskHistoryRequest } from '@torc/wire/peer/disk-messages';
 import type { NodeBootCountAndBootId } from '@torc/wire/peer/messages';
 import type { NodeParts } from '@torc/node/node-parts';
 import { restampedRecord } from '../hints/restamped-hint.ts';
 import { keyLineOf } from './key-lines.ts';
 import type { LostWritesFile } from './lost-writes-file.ts';
+import { engineKeyOf, textOf } from './stored-writes.ts';
 import type { ReplyBody } from '../peers/peer-request.ts';
-import { ChangeListReader, ChangeListWriter, keyBytesToString } from '../replication/replica-store/change-list.ts';
+import { ChangeListReader, ChangeListWriter } from '../replication/replica-store/change-list.ts';
 import type { ReplicationHost } from '../replication/replication-host.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 import { isSameBoot } from '../membership/boot-list.ts';
@@ -187,9 +187,8 @@ export class DiskHistoryCheck implements DiskHistory {
     const own = this.#ownHints();
     if (own.every(({ stamp }) => stamp >= lateBelow)) return true;
     const byAge = Map.groupBy(own, this.#ageTestOf(peer, history, verdict));
-    const lateKeys = [...Map.groupBy((byAge.get('new') ?? []).map(decodedHint), keyTextOf).values()].filter((ofKey) =>
-      ofKey.some(({ hint }) => hint.stamp < lateBelow),
-    );
+    const byKey = Map.groupBy((byAge.get('new') ?? []).map(decodedHint), ({ key }) => textOf(key));
+    const lateKeys = [...byKey.values()].filter((ofKey) => ofKey.some(({ hint }) => hint.stamp < lateBelow));
     const startStamp = stampFromWallMs(Math.max(history.wallMs - (clock.monotonicMs() - this.#startedMs), 0));
     const rankOf = (stamp: number): number => {
       if (stamp >= lateBelow) return stamp;
@@ -260,7 +259,7 @@ export class DiskHistoryCheck implements DiskHistory {
       .map((hint) => (maxBytes: number): string => {
         const { key, record } = decodedHint(hint);
         const version = record.siblings[0] as Sibling;
-        return keyLineOf({ key: new EngineKey().pointAtEncoded(key, 0, key.length), version }, maxBytes);
+        return keyLineOf({ key: engineKeyOf(key), version }, maxBytes);
       });
     return this.#deps.lostWrites.save(lines);
   }
@@ -271,10 +270,6 @@ interface DecodedHint {
   /** The engine key, with its prefix. */
   readonly key: Uint8Array;
   readonly record: TorcRecord;
-}
-
-function keyTextOf({ key }: DecodedHint): string {
-  return keyBytesToString(key, 0, key.length);
 }
 
 function decodedHint(hint: Hint): DecodedHint {

@@ -93,10 +93,8 @@ export class TombstoneHorizon implements RingPurges {
     // A change of the layout brings records from other leaders without a new term.
     if (this.#inheritedInLayout !== scope.partitions) this.#inherited = new WeakMap();
     this.#inheritedInLayout = scope.partitions;
-    const stamps = this.#inherited.get(term) ?? new Map<number, number>();
-    const stamp = stamps.get(key.bucket) ?? this.#horizonOf(key);
-    this.#inherited.set(term, stamps.set(key.bucket, stamp));
-    return stamp;
+    const stamps = this.#inherited.getOrInsertComputed(term, () => new Map());
+    return stamps.getOrInsertComputed(key.bucket, () => this.#horizonOf(key));
   }
 
   /** Every member's clock was a grace period beyond its `oldestStamp` when it announced that. */

@@ -405,10 +405,9 @@ export class Follower {
 
   #onHandOver(incoming: IncomingStream, partition: number, term: Term): void {
     const replica = this.#context.replicas.get(partition);
-    if (replica !== undefined && this.#follows(replica, incoming) && compareTerms(replica.promised, term) === 0) {
-      this.#onLeaderSteppedDown(incoming, partition);
-      this.#startElection(replica, term);
-    } else this.#onLeaderSteppedDown(incoming, partition);
+    const isFollowing = replica !== undefined && this.#follows(replica, incoming);
+    this.#onLeaderSteppedDown(incoming, partition);
+    if (isFollowing && compareTerms(replica.promised, term) === 0) this.#startElection(replica, term);
   }
 
   #becomeFollower(replica: Replica, incoming: IncomingStream, term: Term, copying: FullCopyProgress | undefined): void {

@@ -47,7 +47,7 @@ export class IncomingStream {
   #lastChange: number | undefined;
   readonly #due: Due[] = [];
   readonly #offers: { readonly batch: number; readonly offer: FollowerRecordsToMerge }[] = [];
-  readonly #inventories: { batch: number; partition: number; term: Term; inventory: ReplicaStateForNewLeader }[] = [];
+  readonly #inventories: { readonly batch: number; readonly report: Ack['inventories'][number] }[] = [];
 
   constructor(from: number, name: ReplicationStreamId) {
     this.from = from;
@@ -93,7 +93,7 @@ export class IncomingStream {
   }
 
   reportInventory(batch: number, partition: number, term: Term, inventory: ReplicaStateForNewLeader): void {
-    this.#inventories.push({ batch, partition, term, inventory });
+    this.#inventories.push({ batch, report: { partition, term, inventory } });
   }
 
   reportOffer(batch: number, offer: FollowerRecordsToMerge): void {
@@ -126,11 +126,7 @@ export class IncomingStream {
     };
     if (this.#inventories.length + this.#offers.length === 0) return [ack];
     const reports = {
-      inventories: takeUntil(this.#inventories, durable).map(({ partition, term, inventory }) => ({
-        partition,
-        term,
-        inventory,
-      })),
+      inventories: takeUntil(this.#inventories, durable).map(({ report }) => report),
       offers: takeUntil(this.#offers, durable).map(({ offer }) => offer),
     };
     if (reports.inventories.length === 0 && reports.offers.length === 0) return [ack];

@@ -33,10 +33,7 @@ export class ReplicaRebuildingFlagUpdater {
     if (nowMs < this.#dueMs) return;
     this.#dueMs = nowMs + LOOK_MS;
     const { clock, ring } = this.#deps;
-    const wrong: Record<'rebuilding' | 'filled', PartitionReplicaReference[]> = {
-      rebuilding: [],
-      filled: [],
-    };
+    const wrong: Record<'rebuilding' | 'filled', PartitionReplicaReference[]> = { rebuilding: [], filled: [] };
     for (const { partition, placement } of partitions.all()) {
       const own = placement.replicas.find(({ actor }) => actor === ring.actor);
       const state = maintenance.stateOf(partition);

@@ -23,13 +23,8 @@ export function parsePartitionRecoveryStep(name: string): PartitionRecoveryStep 
 
 /** Returns the partitions that cannot elect a leader. `reports` must map every member's name to its replica states. */
 export function stuckPartitions(reports: ReadonlyMap<string, readonly PartitionReplicaReport[]>): StuckPartition[] {
-  const partitions = new Map<string, (PartitionReplicaReport & { readonly node: string })[]>();
-  for (const [node, own] of reports) {
-    for (const report of own) {
-      const name = `${report.partition} ${report.placementClass}`;
-      partitions.set(name, [...(partitions.get(name) ?? []), { ...report, node }]);
-    }
-  }
+  const all = [...reports].flatMap(([node, own]) => own.map((report) => ({ ...report, node })));
+  const partitions = Map.groupBy(all, ({ partition, placementClass }) => `${partition} ${placementClass}`);
   const stuck = [...partitions.values()].flatMap((replicas) => {
     const plan = planPartitionRecovery(replicas);
     if (plan === undefined) return [];

@@ -6,7 +6,7 @@
  * memtable. Only after a restart or a table transfer does it take a disk read, which blocks.
  */
 import { copyBytes, dataViewOf } from '@torc/base/bytes';
-import { DamageError, DiskError } from '@torc/base/errors';
+import { DamageError, DiskError, fallbackOn } from '@torc/base/errors';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import { MAX_PATCHED_RECORD_BYTES, RecordPatchView } from '@torc/base/record/patch';
 import { KEY_COUNT_UNCHANGED } from '@torc/storage/commit-log/entry';
@@ -57,12 +57,8 @@ export class FollowerPatchApplier {
   /** Copies the key's record, and returns its size. Returns 0 if it is missing, unreadable or too large for a base. */
   #readBase(key: EngineKey): number {
     const view = this.#view;
-    try {
-      if (!this.#engine.readStored(key, view) || view.end - view.start > MAX_PATCHED_RECORD_BYTES) return 0;
-    } catch (error) {
-      if (error instanceof DamageError || error instanceof DiskError) return 0;
-      throw error;
-    }
+    const isFound = fallbackOn([DamageError, DiskError], false, () => this.#engine.readStored(key, view));
+    if (!isFound || view.end - view.start > MAX_PATCHED_RECORD_BYTES) return 0;
     copyBytes(view.bytes, view.start, view.end, this.#record, 0);
     return view.end - view.start;
   }

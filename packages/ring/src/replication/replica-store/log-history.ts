@@ -79,11 +79,8 @@ class HistoryReader implements EntrySink {
   }
 
   record(_change: number, bytes: Uint8Array, keyStart: number, recordStart: number, recordEnd: number): void {
-    if (readBucketFromKeyPrefix(bytes, keyStart) < FIRST_RESERVED_BUCKET_NUMBER) {
-      const partition = this.#partitions.ofKey(bytes, keyStart);
-      if (partition !== undefined) this.histories.get(partition)?.add(bytes, keyStart, recordStart, recordEnd);
-      return;
-    }
+    if (readBucketFromKeyPrefix(bytes, keyStart) < FIRST_RESERVED_BUCKET_NUMBER)
+      return this.patch(bytes, keyStart, recordStart, recordEnd);
     const mark = decodeReplicationStateLogEntry(bytes, keyStart, recordStart, recordEnd);
     if (mark?.kind === 'bookmark') this.#onBookmark(mark.value);
     else if (mark !== undefined) this.#onPartitionMark(mark.kind, mark.value);

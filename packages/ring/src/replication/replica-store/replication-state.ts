@@ -129,20 +129,15 @@ export class ReplicationState {
     const { bits } = partitions;
     const isOutdated = (name: PersistentPartitionId): boolean => partitions.numberOf(name) === undefined;
     for (const held of [...this.#held.values()].filter(({ name }) => isOutdated(name))) {
-      const { mark, sinceBatch, stream } = held;
       for (const name of this.#unmarkedParts(held.name, bits)) {
-        const key = this.#records.partitionKey(name);
-        this.#held.set(nameText(name), { ...held, name, key });
-        if (stream !== undefined) stream.followers += 1;
-        this.#records.put(key, (writer) =>
-          writeStoredPartitionState(writer, { mark, stream: mark.copy.stream, sinceBatch }),
-        );
+        const part = { ...held, name, key: this.#records.partitionKey(name) };
+        this.#held.set(nameText(name), part);
+        if (part.stream !== undefined) part.stream.followers += 1;
+        this.#writePartition(part);
       }
       this.#held.delete(nameText(held.name));
       this.#records.remove(held.key);
-      if (stream === undefined) continue;
-      stream.followers -= 1;
-      this.#releaseStream(stream);
+      this.#leaveStream(held);
     }
     for (const whole of [...this.dropped].filter(isOutdated)) {
       for (const name of this.#unmarkedParts(whole, bits)) this.#markDropped(name);
@@ -236,12 +231,10 @@ export class ReplicationState {
     const follows = stream === undefined ? undefined : this.#streamOf(stream);
     if (follows !== undefined) follows.followers += 1;
     this.#dropped.delete(text);
-    this.#held.set(text, { name: this.#partitions().nameOf(partition), key, mark, stream: follows, sinceBatch });
-    if (before?.stream !== undefined) {
-      before.stream.followers -= 1;
-      this.#releaseStream(before.stream);
-    }
-    this.#records.put(key, (writer) => writeStoredPartitionState(writer, { mark, stream, sinceBatch }));
+    const held = { name: this.#partitions().nameOf(partition), key, mark, stream: follows, sinceBatch };
+    this.#held.set(text, held);
+    this.#leaveStream(before);
+    this.#writePartition(held);
   }
 
   markStream(mark: PersistedReplicationStreamState): void {
@@ -279,11 +272,7 @@ export class ReplicationState {
   /** Writes all replication state records again, unchanged. */
   rewrite(): void {
     this.writeCommits();
-    for (const { key, mark, sinceBatch } of this.#held.values()) {
-      this.#records.put(key, (writer) =>
-        writeStoredPartitionState(writer, { mark, stream: mark.copy.stream, sinceBatch }),
-      );
-    }
+    for (const held of this.#held.values()) this.#writePartition(held);
   }
 
   /**
@@ -294,10 +283,7 @@ export class ReplicationState {
     const text = this.#textOf(partition);
     const held = this.#held.get(text);
     this.#held.delete(text);
-    if (held?.stream !== undefined) {
-      held.stream.followers -= 1;
-      this.#releaseStream(held.stream);
-    }
+    this.#leaveStream(held);
     this.#markDropped(this.#partitions().nameOf(partition));
   }
 
@@ -334,6 +320,17 @@ export class ReplicationState {
     this.#needed = this.#openBatch() - 1;
     for (const held of this.#held.values()) this.#needed = Math.min(this.#needed, tailOf(held));
     return this.#needed;
+  }
+
+  #writePartition({ key, mark, sinceBatch }: PartitionState): void {
+    const stored = { mark, stream: mark.copy.stream, sinceBatch };
+    this.#records.put(key, (writer) => writeStoredPartitionState(writer, stored));
+  }
+
+  #leaveStream(held: PartitionState | undefined): void {
+    if (held?.stream === undefined) return;
+    held.stream.followers -= 1;
+    this.#releaseStream(held.stream);
   }
 
   #markDropped(name: PersistentPartitionId): void {

@@ -8,7 +8,7 @@
  */
 import { assert } from '@torc/base/assert';
 import { asciiBytes, copyBytes, dataViewOf, readU32BigEndian, writeU32, writeU32BigEndian } from '@torc/base/bytes';
-import { DamageError } from '@torc/base/errors';
+import { DamageError, fallbackOn } from '@torc/base/errors';
 import { encodeRecord } from '@torc/base/record/codec';
 import { winningSiblingIsTombstone, winningSiblingValueOffset } from '@torc/base/record/encoded-record';
 import { ByteWriter } from '@torc/base/byte-writer';
@@ -308,10 +308,5 @@ export function syncPendingCommitLogBatch(engine: Engine): boolean {
 
 /** Returns the result of `read`, or `undefined` if it hit a damaged block. */
 export function readUnlessDamaged<T>(read: () => T): T | undefined {
-  try {
-    return read();
-  } catch (error) {
-    if (!(error instanceof DamageError)) throw error;
-    return undefined;
-  }
+  return fallbackOn([DamageError], undefined, read);
 }

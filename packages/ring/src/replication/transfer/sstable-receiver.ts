@@ -7,7 +7,7 @@
  * 2. It is always safe to reject a range. The leader then falls back to the slower method of comparing the replicas and
  *    sending individual records.
  */
-import { DamageError, DiskError, ExecutorError, Refusal } from '@torc/base/errors';
+import { DamageError, DiskError, ExecutorError, Refusal, fallbackOn } from '@torc/base/errors';
 import type { Timer } from '@torc/base/ports/clock';
 import { readBucketFromKeyPrefix } from '@torc/storage/key';
 import { runInBackground } from '@torc/storage/background-errors';
@@ -24,6 +24,7 @@ const MAX_OPEN = 128;
 /** Maximum time to wait for the next slice (one message of table data) of a key range that is being received. */
 const IDLE_MS = 30_000;
 
+const FAILURES = [DamageError, DiskError, ExecutorError, Refusal];
 const TAKEN: ReplyBody = { kind: 'slice-taken' };
 const NOT_WAITING = refusalReply(
   'not-replica',
@@ -80,12 +81,7 @@ export class SstableReceiver {
     if (!this.#waitsFor(request) || this.#open.size >= MAX_OPEN) return undefined;
     const ranges = this.#deps.partitions().rangesOf(request.partition);
     const range = ranges.find(({ from }) => readBucketFromKeyPrefix(from, 0) === request.bucket);
-    try {
-      if (range === undefined || !rangeHasNoEntries(engine, range)) return undefined;
-    } catch (error) {
-      if (!isFailure(error)) throw error;
-      return undefined;
-    }
+    if (range === undefined || !fallbackOn(FAILURES, false, () => rangeHasNoEntries(engine, range))) return undefined;
     const turn = Promise.resolve(true);
     const receiving = { name, range: new RangeImport(engine, range), index: 0, turn, idle: undefined };
     this.#open.set(name, receiving);
@@ -103,7 +99,7 @@ export class SstableReceiver {
       if (isTaken) this.receivedBytes += request.slice.length;
       return isTaken;
     } catch (error) {
-      if (!isFailure(error)) throw error;
+      if (!FAILURES.some((kind) => error instanceof kind)) throw error;
       this.#deps.node.ports.probe.reached('transfer: a slice failed');
       return false;
     } finally {
@@ -126,8 +122,4 @@ export class SstableReceiver {
     const maintenance = this.#deps.leadership()?.maintenance;
     return maintenance?.canInstallTables(partition, term, append) === true && !this.#deps.mayLoseRecords(partition);
   }
-}
-
-function isFailure(error: unknown): boolean {
-  return [DamageError, DiskError, ExecutorError, Refusal].some((kind) => error instanceof kind);
 }
