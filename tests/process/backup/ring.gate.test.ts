@@ -170,7 +170,7 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     process.kill(other.pid, 'SIGSTOP');
     const reply = await client.command('TORC.BACKUP', 'SNAPSHOT');
     process.kill(other.pid, 'SIGCONT');
-    assert.match(reply instanceof ErrorReply ? reply.text : 'a snapshot', /^TRYAGAIN cannot take a snapshot/);
+    assert.match(reply instanceof ErrorReply ? reply.message : 'a snapshot', /^TRYAGAIN cannot take a snapshot/);
 
     await other.kill();
     await client.command('TORC.LEVEL', 'WRITE', 'sloppy');

@@ -1,13 +1,14 @@
 /** Tests the batches of TORC.EXPORT: one snapshot, the user's keys only, and damage that affects single keys. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import type { JointSnapshotPlan } from '@torc/server/admin/backup-plan';
 import { type Pipeline, type PlainReply, SimRing } from '@torc/testkit/sim-ring';
 import { EXPORT_DAMAGED, EXPORT_KEY } from '@torc/wire/export-batch';
 
 /** Takes a joint snapshot, and opens the share of database 0. */
 async function open(ask: Pipeline, databases = '0', command = 'TORC.EXPORT'): Promise<string> {
-  const { shares } = JSON.parse(String(await ask(`${command} SNAPSHOT`)));
-  const { snapshot } = shares.find((share) => share.databases.includes(0));
+  const { shares } = JSON.parse(String(await ask(`${command} SNAPSHOT`))) as JointSnapshotPlan;
+  const snapshot = shares.find((share) => share.databases.includes(0))?.snapshot ?? '';
   const [reply] = await ask(`${command} SHARE 0 0 ${snapshot} ${databases}`);
   assert.ok(Array.isArray(reply), String(reply));
   return reply[0] as string;

@@ -8,7 +8,6 @@ import { ringPositionOf } from '@torc/base/position';
 import type { RingScan } from '@torc/ring/scan/ring-scan';
 import { routesToPreferredLeaders } from '@torc/control/status/readiness';
 import { LWW_DB, nodesInDc, SimRing, TINY_SHARDED } from '@torc/testkit/sim-ring';
-import { callMembershipApi } from '@torc/sim/cluster/operator';
 import type { SimRequest } from '@torc/sim/cluster/requests';
 
 interface Scanned {

@@ -8,7 +8,7 @@ import { planTargetReplicas } from '../placement/target-placement.ts';
 import type { MemberChange } from '../topology/member-change.ts';
 import { membersInService } from '../topology/out-of-service.ts';
 import { formatReplicationFactor, type ReplicationFactor } from '../topology/replication-factor.ts';
-import { type Topology } from '../topology/topology.ts';
+import type { Topology } from '../topology/topology.ts';
 import { requireValidTopology } from '../topology/validation.ts';
 import { unfinishedReplicationChange } from './unfinished-member-changes.ts';
 

@@ -217,7 +217,8 @@ test('a version 3 topology is decoded from and encoded to the bytes of its fixtu
     [read.members[2]?.address, labelOf(read, 'autoscaler'), read.changes?.[0]?.bytes],
     ['n3:6379', 'n2', 16_000],
   );
-  assert.deepEqual(encodeTopology({ ...grown(), formatNumber: 4, allowsCollections: undefined }), bytes);
+  const { allowsCollections: _, ...older } = grown();
+  assert.deepEqual(encodeTopology({ ...older, formatNumber: 4 }), bytes);
 });
 
 test('mutated version 3 bytes with a valid checksum are rejected, or re-encode identically', () => {
@@ -493,7 +494,11 @@ test('a version 7 topology is decoded from and encoded to the bytes of its fixtu
 });
 
 test('a topology of format number 8 is decoded from and encoded to the bytes of its fixture', () => {
-  const topology = { ...withTargetPlacement(ringOf(hostsIn('aaabb'))), formatNumber: 8, allowsCollections: true };
+  const topology = {
+    ...withTargetPlacement(ringOf(hostsIn('aaabb'))),
+    formatNumber: 8,
+    allowsCollections: true as const,
+  };
   const bytes = new Uint8Array(readFileSync(new URL('../fixtures/topology-8', import.meta.url)));
   assert.deepEqual([bytes[8], bytes[10]], [7, 8]);
   assert.deepEqual(decodeTopology(bytes), topology);
