@@ -182,7 +182,8 @@ function waitForDisk(
   // A transaction with many keys gets here only if it cannot run in slices.
   const keys = command.runsQueue === true ? commandKeys(command, call) : commandKeysUpToLimit(command, call);
   const loading = loadKeysFromDisk(call, pages.length === 0 ? keys : [...keys, ...pages], keysAhead);
-  const mayLoadAgain = (command.opensCollections === true || mayReadStringPages(command)) && pageLoads < MAX_PAGE_LOADS;
+  const mayLoadAgain =
+    (command.opensCollections === true || mayReadStringPages(call, command)) && pageLoads < MAX_PAGE_LOADS;
   const { reservation } = call.node.runSize;
   const next: RunStep = { kind: 'run', pageLoads: mayLoadAgain ? pageLoads + 1 : undefined, reservation };
   return { reason: 'disk', until: (reservation?.keepDuring(loading) ?? loading).then(() => next) };

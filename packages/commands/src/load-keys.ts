@@ -1,4 +1,5 @@
 /** Loads keys from disk, for a command that is then run again. */
+import { FORMAT_VERSION_OF_RELEASE_0_4 } from '@torc/storage/commit-log/frame';
 import type { EngineKey } from '@torc/storage/key';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
@@ -13,8 +14,9 @@ export function loadKeysFromDisk(
 }
 
 /** Whether a command may find, once its keys are loaded, that it needs the pages of a string too. */
-export function mayReadStringPages({ group }: Command): boolean {
-  return group === 'string' || group === 'bitmap' || group === 'hyperloglog';
+export function mayReadStringPages({ node }: Call, { group }: Command): boolean {
+  const readsStrings = group === 'string' || group === 'bitmap' || group === 'hyperloglog';
+  return readsStrings && node.engine.formatVersion >= FORMAT_VERSION_OF_RELEASE_0_4;
 }
 
 /**

@@ -1,4 +1,4 @@
-/** What BLPOP, LMPOP and BLMPOP share with their forms for sorted sets: they pop from the first key that exists. */
+/** The pops of lists and sorted sets that take the first key that exists: BLPOP, LMPOP, BLMPOP and their like. */
 import type { CollectionType } from '@torc/base/record/value-type';
 import { SYNTAX_ERROR } from './args.ts';
 import { keyListBlockingSpec, numKeysBlockingSpec } from './blocking-specs/standard-forms.ts';

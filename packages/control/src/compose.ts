@@ -1,4 +1,5 @@
 /** Composes a member: the parts that serve the ring, and above them those that change and observe it. */
+import { PROTOCOL } from '@torc/base/protocol';
 import { isShardingRequested } from '@torc/cluster/layout/change-state';
 import { isShardingRequestedByGrowth } from '@torc/cluster/layout/growth-label';
 import { type OpenedMember, ringEntryOf } from '@torc/ring/member-startup';
@@ -47,7 +48,9 @@ function composeMember(opened: OpenedMember, options: JoinRingOptions): RingMemb
   });
   const sentinelMaster = new SentinelMaster({ clock, probe, ring, peers, router, slowMembers, bootId: start.bootId });
   serving.connect();
-  for (const driver of [upgrader, mover, layouts]) driver.begin();
+  for (const driver of [mover, layouts]) driver.begin();
+  // A simulated member of another release knows none of this release's upgrades.
+  if ((options.protocol ?? PROTOCOL) === PROTOCOL) upgrader.begin();
   const leave = async (): Promise<void> => {
     for (const driver of [mover, layouts, relocation]) driver.close();
     await serving.handOver();

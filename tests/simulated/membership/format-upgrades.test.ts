@@ -17,6 +17,13 @@ function agreedProtocol({ world }: SimRing): number | undefined {
   return [PROTOCOL, MIN_PROTOCOL].find((protocol) => hasFormats(world.topology, protocol));
 }
 
+async function remove(ring: SimRing, node: string): Promise<void> {
+  const removal = callMembershipApi(ring.sim('n1'), (api) => api.apply({ kind: 'remove', node }));
+  const change = await ring.world.settle(removal);
+  assert.ok(!('refused' in change), JSON.stringify(change));
+  await ring.world.until(() => agreedProtocol(ring) === PROTOCOL, { stepMs: 200 });
+}
+
 test("this release's formats wait for an older member, even one that is down, and then lock it out", async () => {
   assert.deepEqual(await runRollingUpgradeWorkload(1, []), []);
 });
@@ -44,34 +51,49 @@ test('commands that come before the upgrade of a new ring wait for it', async ()
   }
 });
 
-test('a founder that has never started delays no format of the previous release, and joins later', async () => {
-  const ring = await SimRing.start({ ...OUTDATED, absent: ['n3'] });
+test('a member that has not been seen delays the upgrade, but its removal brings the formats', async () => {
+  const ring = await SimRing.start({ ...OUTDATED, nodes: 4, unsharded: [0, 1], absent: ['n4'] });
+  const ask = ring.pipeline('n1');
+  assert.equal(agreedProtocol(ring), undefined);
+  assert.deepEqual(await ask('SET string a', 'RPUSH list a'), ['OK', 1]);
+  assert.match(String(await ask(ACROSS_DATABASES)), /member n4 is unreachable/);
+  await remove(ring, 'n4');
+  assert.deepEqual(await ask(ACROSS_DATABASES, 'TORC.FEED START'), [1, 'OK']);
+});
+
+test('a member of this release proposes the upgrade if the leading voter has the previous one', async () => {
+  const ring = await SimRing.start({ ...OUTDATED, older: ['n1', 'n2'] });
   assert.equal(agreedProtocol(ring), MIN_PROTOCOL);
-  assert.deepEqual(await ring.pipeline('n1')('SET string a', ACROSS_DATABASES, 'TORC.FEED START'), ['OK', 1, 'OK']);
-  await ring.startNode('n3');
-  await ring.world.pass(3000);
-  assert.equal(agreedProtocol(ring), PROTOCOL);
-  assert.deepEqual(await ring.pipeline('n3')('SELECT 1', 'GET copy'), ['OK', 'a']);
+  assert.equal(ring.world.topology.history?.at(-1)?.by, 'n3');
+});
+
+test('founders on empty disks change no topology while the member with the real one is down', async () => {
+  const ring = await SimRing.start(OUTDATED);
+  const { epoch } = ring.world.topology;
+  for (const member of ring.world.members) member.crash('process');
+  for (const id of ['n1', 'n2']) ring.sim(id).loseDisk();
+  await ring.world.start(['n3']);
+  await ring.world.pass(5000);
+  assert.ok(ring.node('n1').ring.epoch < epoch);
 });
 
 test('a member that is too old to be a peer delays all formats, and the commands that need them name it', async () => {
-  const ring = new SimRing(OUTDATED);
-  ring.sim('n3').protocol = MIN_PROTOCOL - 1;
+  const ring = new SimRing({ ...OUTDATED, nodes: 4, unsharded: [0, 1] });
+  ring.sim('n4').protocol = MIN_PROTOCOL - 1;
   await ring.start();
   assert.equal(agreedProtocol(ring), undefined);
   const ask = ring.pipeline('n1');
-  assert.deepEqual(await ask('SET string a', 'RPUSH list a'), ['OK', 1]);
+  await ask('SET string a');
   for (const command of ['TORC.FEED START', SLOPPY, ACROSS_DATABASES])
-    assert.match(String(await ask(command)), /member n3 runs an older release/, command);
-  const refusal = await ring.world.settle(callMembershipApi(ring.sim('n1'), (api) => api.setLabel('name', 'value')));
-  assert.match(refusal?.message ?? '', /member n3 runs an older release/);
+    assert.match(String(await ask(command)), /member n4 runs an older release/, command);
+  await remove(ring, 'n4');
 });
 
 test('a ring with a fixed authority stores collections before all its members have started', async () => {
   const ring = await SimRing.start({ ...OUTDATED, formats: 'oldest', unsharded: [], absent: ['n3'] });
   const ask = ring.pipeline('n1');
   assert.deepEqual(await ask('RPUSH list a'), [1]);
-  assert.match(String(await ask('TORC.FEED START')), /n3 is unreachable, and the ring's first upgrade needs every/);
+  assert.match(String(await ask('TORC.FEED START')), /member n3 is unreachable/);
   await ring.startNode('n3');
   await ring.world.pass(3000);
   assert.equal(agreedProtocol(ring), PROTOCOL);

@@ -131,7 +131,7 @@ test('a false ring of all founders keeps the replicas that it drops before a lat
     ring.topology.classes[0]?.placements.every(({ replicas }) => replicas.some((one) => one.actor === ring.actor)) ===
     true;
   await world.until(() => !['a1', 'a2', 'a3'].some((id) => hasAll(cluster.node(id))) && isCaughtUp(cluster));
-  // A complete false ring upgrades its format, and so repeats an epoch.
+  // A complete false ring may change its topology, and so repeat an epoch.
   t.mock.method(TopologyEpochChecker.prototype, 'used', () => {});
   const founders = ['a1', 'a2', 'a3'];
   const cut = cluster.cutOff(...founders);

@@ -6,6 +6,7 @@
  * 3. In a ring, all shares come from one joint snapshot. If a part of it is lost, the copy starts again and keeps
  *    nothing. A ring of release 0.6 may offer only single shares, and the same happens if its partitions change.
  */
+import { setTimeout as sleep } from 'node:timers/promises';
 import type { BackupPlan, BackupPlanPartition, JointSnapshotPlan } from '@torc/server/admin/backup-plan';
 import { HASH_RING_POSITION_COUNT } from '@torc/server/backup/digest-list';
 import { type BackupPartition, backupPartitionName } from '@torc/server/backup/backup-partition';
@@ -29,6 +30,8 @@ import { findDamage } from './verify.ts';
 
 const SHARES_AT_ONCE = 4;
 const MAX_ATTEMPTS = 5;
+/** The time for all members to learn of the new partitions. */
+const NEW_PLAN_DELAY_MS = 2000;
 
 export interface StoreToBackupCopierDependencies extends PartitionCopierDependencies {
   readonly verifies: boolean;
@@ -79,7 +82,10 @@ export class StoreToBackupCopier {
       if (count === MAX_ATTEMPTS || !(isJoint || copy instanceof PartitionChangedError)) throw copy;
       this.#ports.note(`${copy.message}: starting the backup again`);
       isJoint ||= copy instanceof NeedsJointSnapshot;
-      if (!isJoint) this.#plan = await retryOnTransientBackupError(() => link.plan());
+      if (isJoint) continue;
+      await sleep(NEW_PLAN_DELAY_MS);
+      this.#plan = await retryOnTransientBackupError(() => link.plan());
+      isJoint = this.#plan.needsJointSnapshot === true;
     }
   }
 

@@ -173,6 +173,7 @@ function* streamContent(record: JsonObject, open: OpenKey, isLast: boolean): Gen
   const { value, state, group, consumer, pending } = record;
   if (value !== undefined) {
     if (open.stage !== STAGE.entries) throw new CodecError('the entries of a stream must precede its state and groups');
+    // The entries are converted lazily, as in `plainContent`.
     const all = Iterator.from(parseJsonArray(value, '"value"')).map((entry) => entryOf(entry, open));
     const sizeOf = ({ strings }: StreamEntry): number => strings.reduce((sum, { length }) => sum + length, 0);
     for (const entries of batchesOf(all, sizeOf)) yield { kind: 'entries', entries };

@@ -453,8 +453,10 @@ function eventClasses(letters: string): StartOptions {
 
 function levelSetting(access: 'read' | 'write'): Setting {
   const about = `consistency level of ${access}s through this node, as a name or a number of replicas, unless the call, the connection or the database has one; a database with siblings defaults to sloppy`;
-
-  const read = (text: string): StartOptions => ({ [`${access}Level`]: parseLevel(text.toLowerCase()) });
+  const read = (text: string): StartOptions => {
+    const level = parseLevel(text.toLowerCase());
+    return access === 'read' ? { readLevel: level } : { writeLevel: level };
+  };
   return {
     ...textSetting(`${access}-level`, 'level', about, read),
     defaultValue: 'quorum',

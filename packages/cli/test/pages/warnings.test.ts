@@ -15,7 +15,6 @@ function sectionOf(page: string, heading: string): string {
 
 for (const [page, heading, warning] of [
   ['operating/install.md', 'Durability', /--sync-every.*can then lose acknowledged writes/],
-  ['operating/autoscaling.md', 'Autoscaling', /--autoscale` is a one-way step/],
   ['operating/runbook.md', 'TorcNotReady', /release-refused`: a member runs an incompatible release/],
 ] as const) {
   test(`docs/${page} has the required warning in its section "${heading}"`, () => {

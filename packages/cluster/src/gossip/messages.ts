@@ -21,7 +21,7 @@ export const MAX_ENTRIES_PER_MESSAGE = 16;
 export interface GossipedMemberStatus {
   /** The epoch of the member's topology. */
   readonly epoch: number;
-  /** The newest version of Torc's data formats that the member can read and write. */
+  /** The newest format number that the member can read and write. Only members of release 0.6 use it. */
   readonly formatNumber: number;
   /** The release version: at most 32 bytes of printable ASCII, or empty if unknown. */
   readonly release: string;

@@ -1,6 +1,6 @@
 /**
  * The target placement (*home*) of each partition: its replicas when all members are up and no move is in progress. It
- * is stored in the topology. The oldest formats lack it, so their upgrade derives it from the planner.
+ * is stored in the topology. The oldest formats lack it, so every node derives it from the planner.
  */
 import { type FailureDomainTree, failureDomainsOf } from './failure-domains.ts';
 import { plannedReplicasOf } from './moves.ts';
@@ -35,7 +35,7 @@ export type TargetPlacement = ReadonlyMap<string, PlacementClassTargetReplicas>;
 
 export function targetPlacementOf(topology: Topology): TargetPlacement {
   return new Map(
-    topology.classes.map((placed) => {
+    withTargetPlacement(topology).classes.map((placed) => {
       const domains = failureDomainsOf(membersInService(topology), placed);
       const nodeOf = new Map(domains.nodes.map(({ actor }, node) => [actor, node]));
       return [placed.name, { replicas: placed.homes ?? [], domains, nodeOf }];

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict';
 import { createHash } from 'node:crypto';
 import { describe, it } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
-import { targetPlacementOf, withTargetPlacement } from '../../src/placement/target-placement.ts';
+import { targetPlacementOf } from '../../src/placement/target-placement.ts';
 import {
   MAX_CONCURRENT_REPLICA_REBUILDS,
   nextReplicaMoveSteps,
@@ -90,7 +90,7 @@ class Ring {
     const steady = new Set(up.filter((actor) => !fresh.includes(actor)));
     const situation = {
       topology,
-      targetPlacement: targetPlacementOf(withTargetPlacement(topology)),
+      targetPlacement: targetPlacementOf(topology),
       away: new Set(away),
       down: new Set([...away, ...down]),
       steady,
@@ -135,7 +135,7 @@ describe('the steps of a replica move', () => {
 
   it('computes the same target placement as earlier releases, so an upgrade moves no replicas', () => {
     const targetPlacement = targetPlacementOf(
-      withTargetPlacement(new Ring(['a/r1/h1', 'a/r1/h2', 'a/r2/h3', 'b/r1/h4', 'b/r2/h5'], 8).first),
+      new Ring(['a/r1/h1', 'a/r1/h2', 'a/r2/h3', 'b/r1/h4', 'b/r2/h5'], 8).first,
     ).get('main');
     assert.equal(
       createHash('sha256').update(JSON.stringify(targetPlacement?.replicas)).digest('hex').slice(0, 16),

@@ -123,7 +123,7 @@ class ForwardedScript extends ForwardedCall {
     } else super.onEnd(outcome);
   }
 
-  /** A leader can ask for each of the two things only once. */
+  /** A leader may ask once for the script's source, and once for another position. */
   #resend(wanted: string): void {
     const { call, command, level, sink } = this;
     const { leaders } = call.ringHost as RingAccess;

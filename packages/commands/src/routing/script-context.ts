@@ -33,6 +33,8 @@ export interface ForwardedScriptSource {
 }
 
 /**
+ * The data needed to send a script to a leader, and to send it again.
+ *
  * EVALSHA and FCALL are first sent without the source, which a leader asks for if it lacks it. A script without
  * declared keys is first sent to the leader of slot 0, and again to the right leader if it uses a key of another slot.
  * In both cases the first attempt has written nothing.

@@ -156,7 +156,7 @@ export class LongRunningCommand implements LongRunningCommandContext {
     const begin = (): TimeSlicedSteps | undefined => this.#slicer.slice(() => deferredSteps(call, command));
     let rest: TimeSlicedSteps | undefined;
     try {
-      for (let loadsLeft = mayReadStringPages(command) ? 2 : 1; ;) {
+      for (let loadsLeft = mayReadStringPages(call, command) ? 2 : 1; ;) {
         // Discard the report of an earlier command, whose pages this lock does not protect.
         call.node.takeMissedStringPages();
         try {

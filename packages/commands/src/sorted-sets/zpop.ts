@@ -73,7 +73,7 @@ function popRow(end: End): CommandTableRow {
   };
 }
 
-const SET_POPS: PopSpec<SortedSet, End> = {
+const SORTED_SET_POPS: PopSpec<SortedSet, End> = {
   type: SORTED_SET,
   ends: ENDS,
   width: 2,
@@ -88,7 +88,7 @@ function blockingPopRow(end: End): CommandTableRow {
     since: '5.0.0',
     summary: `Removes and returns the ${SCORES[end]} member of the first sorted set that has one, or waits for one.`,
     flags: ['blocking', 'fast'],
-    ...blockingPopTraits(SET_POPS, end),
+    ...blockingPopTraits(SORTED_SET_POPS, end),
   };
 }
 
@@ -97,14 +97,14 @@ const zmpop: CommandTableRow = {
   since: '7.0.0',
   summary: 'Removes and returns members from the first sorted set that has any.',
   complexity: 'O(K + M log N) for K keys and M members',
-  ...multiPopTraits(SET_POPS, false),
+  ...multiPopTraits(SORTED_SET_POPS, false),
 };
 
 const bzmpop: CommandTableRow = {
   ...zmpop,
   name: 'bzmpop',
   summary: 'Removes and returns members from the first sorted set that has any, or waits for some.',
-  ...multiPopTraits(SET_POPS, true),
+  ...multiPopTraits(SORTED_SET_POPS, true),
 };
 
 export const ZPOP_COMMANDS: readonly CommandTableRow[] = [

@@ -69,7 +69,7 @@ function* additionsFirst(plan: TransactionPlan): RequestRounds<Replies> {
   return results;
 }
 
-/** Has the groups sent in one round, and returns the results of their leaders. */
+/** Yields the groups as one round, and returns the results of their leaders. */
 function* resultsOf(plan: TransactionPlan, groups: readonly Group[]): RequestRounds<Map<number, LeaderResult>> {
   const outcomes = yield requestsOf(plan, groups);
   const results = new Map<number, LeaderResult>();

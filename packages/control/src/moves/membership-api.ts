@@ -22,7 +22,7 @@ import { unshardedDatabases } from '@torc/cluster/topology/database-layout';
 import { withNextEpoch } from '@torc/cluster/topology/edits';
 import { labelOf, withLabel } from '@torc/cluster/topology/labels';
 import { memberNamed, MIN_FORMAT_FOR_REPLICA_MOVES, type Topology } from '@torc/cluster/topology/topology';
-import { awaitFormats, NOT_UPGRADED } from '@torc/ring/membership/agreed-formats';
+import { awaitFormats } from '@torc/ring/membership/agreed-formats';
 import type { TopologyChange } from '@torc/ring/membership/topology-change-proposer';
 import { sleep } from '@torc/node/time/sleep';
 import {
@@ -339,14 +339,15 @@ export class MembershipApi {
   }
 
   /**
-   * Waits for the formats that edits need. If only the agreement is missing, the edit brings them itself: members that
-   * may have been fenced agree on nothing but the exclusion of the others.
+   * An edit brings the formats of `MIN_PROTOCOL` itself, so that it can replace a member that delays their upgrade.
+   * Only the oldest formats must wait for that upgrade, which first checks every member for unmerged data.
    */
   async #requireFormats(): Promise<void> {
     const { peers, ring } = this.#member;
+    if (ring.topology.formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES) return;
     const obstacle = await awaitFormats({ clock: this.#clock, peers, ring }, MIN_PROTOCOL, TIMEOUT_MS);
-    const mayInclude = obstacle === NOT_UPGRADED && ring.topology.formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES;
-    if (obstacle !== undefined && !mayInclude) throw new MemberChangeRefusal('unavailable', obstacle);
+    if (obstacle !== undefined)
+      throw new MemberChangeRefusal('unavailable', `the ring cannot change yet, because ${obstacle}`);
   }
 
   async #proposeWithRetries(change: TopologyChange): Promise<void> {

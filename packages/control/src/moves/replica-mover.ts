@@ -7,8 +7,6 @@
  */
 import { assert } from '@torc/base/assert';
 import type { Timer } from '@torc/base/ports/clock';
-import { MIN_PROTOCOL } from '@torc/base/protocol';
-import { hasFormats } from '@torc/cluster/format-upgrades';
 import { mayHaveMemberChangeToComplete, nextMemberChangeCompletionStep } from '@torc/cluster/moves/change-completion';
 import { type TargetPlacement, targetPlacementOf } from '@torc/cluster/placement/target-placement';
 import {
@@ -23,7 +21,12 @@ import { type MemberAvailability, MemberAvailabilityTracker } from '@torc/cluste
 import { concurrentCopiesAt, PACE_INCREMENT } from '@torc/cluster/moves/move-pace';
 import { quiescedMembersOf } from '@torc/cluster/topology/out-of-service';
 import { changeReplicas, type ReplicaEdit } from '@torc/cluster/topology/replica-edits';
-import { holdsReplicas, type PartitionPlacement, type Topology } from '@torc/cluster/topology/topology';
+import {
+  holdsReplicas,
+  MIN_FORMAT_FOR_REPLICA_MOVES,
+  type PartitionPlacement,
+  type Topology,
+} from '@torc/cluster/topology/topology';
 import { runInBackground } from '@torc/storage/background-errors';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { Partitions } from '@torc/ring/replication/partitions';
@@ -162,7 +165,7 @@ export class ReplicaMover {
 
   async #round(presence: MemberAvailability): Promise<void> {
     if (this.#voterRepair?.isDue(presence.down) === true) await this.#voterRepair.propose();
-    if (this.#isClosed || !hasFormats(this.#deps.ring.topology, MIN_PROTOCOL)) return;
+    if (this.#isClosed || this.#deps.ring.topology.formatNumber < MIN_FORMAT_FOR_REPLICA_MOVES) return;
     await this.#step(presence);
     await this.#endChange(presence);
   }

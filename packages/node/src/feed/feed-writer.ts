@@ -31,6 +31,7 @@ class UnloggedChanges implements LogId {
   group = 0;
   /** The log batch that has the changed records. */
   batch = 0;
+  refusedBatches = 0;
   readonly current = new ByteWriter();
   /** The changes of the entries before the current one. */
   earlier: Uint8Array[] = [];
@@ -113,6 +114,7 @@ export class FeedWriter {
     if (!changes.isEmpty) return changes;
     changes.group = group;
     changes.batch = this.#deps.engine.openBatch;
+    changes.refusedBatches = this.#deps.engine.refusedBatches;
     this.#unlogged.push(changes);
     return changes;
   }
@@ -123,7 +125,8 @@ export class FeedWriter {
       try {
         this.#log(changes);
         // A rollback discards the open batch.
-        assert(engine.openBatch === changes.batch || engine.refusedBatches > 0, 'names commit with their changes');
+        const isRolledBack = engine.refusedBatches !== changes.refusedBatches;
+        assert(engine.openBatch === changes.batch || isRolledBack, 'names commit with their changes');
       } catch (error) {
         // The commit log has stopped, so the changes are lost too.
         if (!(error instanceof Refusal)) throw error;

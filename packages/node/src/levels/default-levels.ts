@@ -95,7 +95,6 @@ export class DefaultLevels {
     return levels;
   }
 
-  /** Whether the document has version 2, which the members of a ring must have agreed on. */
   /** The requirements of the levels that have been set for databases. */
   get requirements(): ReplicaRequirement[] {
     return this.#buckets.flatMap(({ db }) =>

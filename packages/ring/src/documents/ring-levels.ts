@@ -17,6 +17,7 @@ import { awaitFormats } from '../membership/agreed-formats.ts';
 import type { RefusedTopologyChange } from '../membership/change-results.ts';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 
+const PROTOCOL_OF_SLOPPY = 7;
 const REPLY_MS = 2000;
 const STARTUP_READ_MS = 1000;
 
@@ -94,7 +95,7 @@ export class RingLevels {
 
   /** A member of release 0.6 could not read the document, and would lose all levels in it. */
   async #allowSloppy(): Promise<RefusedTopologyChange | undefined> {
-    const obstacle = await awaitFormats(this.#deps, 7);
+    const obstacle = await awaitFormats(this.#deps, PROTOCOL_OF_SLOPPY);
     if (obstacle === undefined) return undefined;
     return { refused: 'unavailable', message: `a database cannot have the level sloppy yet, because ${obstacle}` };
   }

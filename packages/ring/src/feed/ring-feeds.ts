@@ -48,7 +48,8 @@ export class RingFeeds {
       );
     // A member of release 0.5, which a member of 0.6 accepts as a peer, would not maintain the feed.
     const obstacle = edit.action === 'start' ? await awaitFormats(this.#deps, MIN_PROTOCOL) : undefined;
-    if (obstacle !== undefined) return rejectedOutcome('unavailable', obstacle);
+    if (obstacle !== undefined)
+      return rejectedOutcome('unavailable', `this ring cannot have a feed yet, because ${obstacle}`);
     const positions = edit.action === 'renew' ? { to: POSITIONS_PER_SLOT_GROUP - 1 } : {};
     const read = { bucket, ...positions, level: 'strict', deadlineMs } as const;
     const replies = await this.#sources.askAll(read, (share) => ({ kind: 'edit-feed', ...share, ...edit }));

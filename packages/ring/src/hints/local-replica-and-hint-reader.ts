@@ -9,6 +9,7 @@ import { PAGED_STRING } from '@torc/base/record/value-type';
 import { PagedString } from '@torc/collections/types/paged-string';
 import { ABSENT_RECORD_VERSION_DOT } from '@torc/storage/absent-record';
 import { runInBackground } from '@torc/storage/background-errors';
+import { FORMAT_VERSION_OF_RELEASE_0_4 } from '@torc/storage/commit-log/frame';
 import { encodeFlushMark, flushMarkKeyOf } from '@torc/storage/flush-marks/mark';
 import type { EngineKey } from '@torc/storage/key';
 import { NeedsDisk } from '@torc/storage/read/needs-disk';
@@ -60,7 +61,8 @@ export class LocalReplicaAndHintReader {
     const now = (): boolean | undefined => this.readCached(keys, into);
     const loaded = engine.load([...keys, ...keysOfPageRange(recordStore.pages.takeMissedRange())], new RecordView());
     const read = (): void => {
-      const hasCompleteReplica = loadsLeft > 1 ? now() : engine.withLoaded(now) === true;
+      const mayLoadAgain = loadsLeft > 1 && engine.formatVersion >= FORMAT_VERSION_OF_RELEASE_0_4;
+      const hasCompleteReplica = mayLoadAgain ? now() : engine.withLoaded(now) === true;
       if (hasCompleteReplica === undefined) this.#loadAndRead(keys, into, onRead, loadsLeft - 1);
       else onRead(hasCompleteReplica);
     };

@@ -1,38 +1,25 @@
-/** Says whether a ring can take the formats of a protocol (`@torc/cluster/format-upgrades`), and waits for them. */
-import { MIN_PROTOCOL } from '@torc/base/protocol';
+/** Waits until a ring has the formats of a protocol (`@torc/cluster/format-upgrades`), or says why it lacks them. */
 import { hasFormats } from '@torc/cluster/format-upgrades';
-import { MIN_FORMAT_FOR_REPLICA_MOVES } from '@torc/cluster/topology/topology';
 import { sleep } from '@torc/node/time/sleep';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 
 const POLL_MS = 20;
-/** An upgrade takes one gossip round, once the members that are up have been seen. */
+/** An upgrade takes a few gossip rounds, once all members have been seen. */
 const WAIT_MS = 2000;
-
-export const NOT_UPGRADED = 'the members have not agreed on the newest format yet: start those that are down';
 
 type Deps = PickNodeDependencies<'clock' | 'peers' | 'ring'>;
 
-/**
- * Names a member that keeps the ring from the formats of a protocol, if there is one. A member that has not been seen
- * since this node started may run any release. If it is down, it does not delay the formats of `MIN_PROTOCOL`, without
- * which it could not be replaced: with an older release it could not return anyway.
- */
-export function obstacleToFormats({ peers, ring }: Omit<Deps, 'clock'>, protocol: number): string | undefined {
+/** Explains why the ring lacks the formats of a protocol. A member that has not been seen may run any release. */
+export function obstacleToFormats({ peers, ring }: Omit<Deps, 'clock'>, protocol: number): string {
   const lacking = peers.protocols.lacking(protocol);
   const older = lacking.find((actor) => peers.protocols.of(actor) !== undefined);
   if (older !== undefined) return `member ${ring.nameOf(older)} runs an older release: upgrade it`;
-  if (ring.topology.formatNumber < MIN_FORMAT_FOR_REPLICA_MOVES) {
-    const absent = ring.others.find((actor) => !peers.isConnected(actor));
-    if (absent === undefined) return undefined;
-    return `member ${ring.nameOf(absent)} is unreachable, and the ring's first upgrade needs every member: start it, on an empty directory if its disk is lost`;
-  }
-  const unseen = lacking.find((actor) => protocol > MIN_PROTOCOL || !peers.isDown(actor));
-  if (unseen === undefined) return undefined;
-  return `member ${ring.nameOf(unseen)} is unreachable and may run an older release: start it, or remove it`;
+  const absent = lacking[0] ?? ring.others.find((actor) => !peers.isConnected(actor));
+  if (absent === undefined) return 'its members have not agreed on the newest formats yet: try again';
+  return `member ${ring.nameOf(absent)} is unreachable, and the upgrade of the ring's formats needs it: start it, on an empty directory if its disk is lost`;
 }
 
-/** Waits until the ring has the formats of a protocol. If it does not get them soon, resolves to the reason. */
+/** Resolves to `undefined` once the ring has the formats, or to the obstacle if it does not get them soon. */
 export async function awaitFormats(
   deps: Deps,
   protocol: number,
@@ -42,7 +29,7 @@ export async function awaitFormats(
   const deadlineMs = clock.monotonicMs() + waitMs;
   while (!hasFormats(ring.topology, protocol)) {
     if (clock.monotonicMs() >= deadlineMs || peers.isClosed || peers.protocols.anyKnownToLack(protocol))
-      return obstacleToFormats(deps, protocol) ?? NOT_UPGRADED;
+      return obstacleToFormats(deps, protocol);
     await sleep(clock, POLL_MS);
   }
   return undefined;

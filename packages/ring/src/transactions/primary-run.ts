@@ -26,7 +26,7 @@ import { type SendToSlot, Transaction, TRANSACTION_ABORTED } from '@torc/cluster
 import type { NodeParts } from '@torc/node/node-parts';
 import { keyNameOf } from '@torc/node/store/slot-locks';
 import { sleep } from '@torc/node/time/sleep';
-import { NOT_UPGRADED, obstacleToFormats } from '../membership/agreed-formats.ts';
+import { obstacleToFormats } from '../membership/agreed-formats.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import type { RoutedRequest } from '../request.ts';
 import type { ResultKind, WithdrawalScope } from '../routing/command-codec.ts';
@@ -288,7 +288,7 @@ export class PrimaryRun {
 
   #timeout(): Refused {
     if (this.#mayPrepare) return TIMED_OUT;
-    const obstacle = obstacleToFormats(this.#deps, MIN_PROTOCOL) ?? NOT_UPGRADED;
+    const obstacle = obstacleToFormats(this.#deps, MIN_PROTOCOL);
     return refused('unavailable', `this ring does not allow commands across slots yet, because ${obstacle}`);
   }
 

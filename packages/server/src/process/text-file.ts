@@ -1,7 +1,4 @@
-/**
- * Reads small files that hold passwords or users. A client's password may come from a pipe:
- * `--password-file /dev/stdin`.
- */
+/** Reads small text files. A client's password may come from a pipe: `--password-file /dev/stdin`. */
 import { closeSync, openSync, readFileSync, readSync } from 'node:fs';
 import { decodeTextFile } from './decode-text-file.ts';
 import { errorCodeOf, fallbackOnSystemError } from './error-code.ts';

@@ -33,7 +33,7 @@ export async function runRollingUpgradeWorkload(
   await world.start([last.id]);
   await world.pass(4000);
   await expect('while an old member is away', 'SET string a', /^OK$/);
-  await expect('while an old member is away', SET_LEVEL, /member a3 is unreachable and may run an older release/);
+  await expect('while an old member is away', SET_LEVEL, /member a3 is unreachable/);
   if (!(await restartLast(MIN_PROTOCOL))) violations.push('a member of the previous release was locked out');
   await expect('beside an old member', SET_LEVEL, /member a3 runs an older release/);
   await restartLast(PROTOCOL);

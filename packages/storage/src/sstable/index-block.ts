@@ -41,7 +41,7 @@ export class IndexBlockBuilder {
     this.#out.raw(bytes.subarray(start, end));
   }
 
-  /** Completes the block and returns a view of it, which is valid until the builder is used again. */
+  /** Completes the block. Call it once, and then `clear`. The result is valid until the builder is used again. */
   finish(): Uint8Array {
     for (const offset of this.#offsets) this.#out.u32(offset);
     this.#out.u32(this.#offsets.length);

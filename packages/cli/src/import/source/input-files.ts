@@ -140,8 +140,8 @@ function entriesOf(directory: string): string[] {
   return withUsageErrors(() => readdirSync(directory)).map((name) => join(directory, name));
 }
 
+/** Returns no entries for a file, or for an unreadable directory such as lost+found. */
 function entriesIfDirectory(path: string): string[] {
-  // It is a file, or an unreadable directory such as lost+found.
   return fallbackOn([InvalidArgumentError], [], () => entriesOf(path));
 }
 

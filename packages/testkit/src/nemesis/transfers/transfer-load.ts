@@ -104,7 +104,7 @@ export class TransferLoad {
     return this.#acknowledged.length;
   }
 
-  /** Writes the accounts and sessions. It also runs the ring's first command across slots, which needs all members. */
+  /** Writes the accounts and sessions. That takes commands across slots, so all members must have started. */
   async create(): Promise<void> {
     const writes = [
       ...this.#tellers.map(({ index }) => ({ db: 0, command: ['SET', sessionKey(index, 0), 'data'] })),
