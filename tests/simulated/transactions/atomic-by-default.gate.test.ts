@@ -75,7 +75,7 @@ for (const [name, options, setup, transactions] of [
 }
 
 test('a read across slots works before the ring can agree on the format for transactions', async () => {
-  const ring = await SimRing.start({ ...SHARDED, absent: ['n3'], startupMs: 6000 });
+  const ring = await SimRing.start({ ...SHARDED, formats: 'voting', absent: ['n3'], startupMs: 6000 });
   const pipeline = ring.pipeline('n1');
   await pipeline('SET a 1', 'SET b 2', 'SET c 3 PX 1');
   await ring.world.pass(2);
