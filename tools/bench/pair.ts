@@ -1,9 +1,9 @@
 /** Compares Torc with Redis, and optionally Kvrocks, under one load, in rounds that alternate between them. */
 import { join } from 'node:path';
 import { type Cluster, respCluster } from './contenders/contender.ts';
-import { startKvrocks, startRedis, startWithTwoReplicas } from './contenders/redis.ts';
+import { startRedis, startWithTwoReplicas } from './contenders/redis.ts';
 import { startRing, startTorc } from './contenders/torc.ts';
-import { findServer, type RedisPrograms } from './contenders/redis-programs.ts';
+import type { RedisPrograms } from './contenders/redis-programs.ts';
 import { type BenchRing, mainFileOf, ringNodeCommands } from './ring.ts';
 import { totalCpuMs } from './server-process.ts';
 import { ratioMinMedianMax, minMedianMaxOf } from './statistics.ts';
@@ -22,27 +22,6 @@ export async function startStandalonePair(dataRoot: string, programs: RedisProgr
     torc: respCluster([await startTorc(mainFileOf(), join(dataRoot, 'torc'))]),
     redis: respCluster([await startRedis(programs.redis, 'always', join(dataRoot, 'redis'))]),
   };
-}
-
-/** Returns the name and version of Kvrocks. If it is not installed, prints how to install it instead. */
-export function findKvrocks(programs: RedisPrograms): string | undefined {
-  const found = findServer(programs, 'kvrocks');
-  if ('software' in found) return found.software;
-  console.log(`kvrocks-sync is skipped: ${found.missing}`);
-  return undefined;
-}
-
-/** Starts Kvrocks with syncs. `fill` runs first, without them, because Kvrocks syncs each write to a key alone. */
-export async function startSyncedKvrocks(
-  dataRoot: string,
-  programs: RedisPrograms,
-  fill: (cluster: Cluster) => Promise<unknown>,
-): Promise<Cluster> {
-  const folder = join(dataRoot, 'kvrocks');
-  const unsynced = await startKvrocks(programs.kvrocks, false, folder);
-  await fill(respCluster([unsynced]));
-  await unsynced.stop();
-  return respCluster([await startKvrocks(programs.kvrocks, true, folder)]);
 }
 
 /** A ring of three nodes, and redis-server with two replicas. */

@@ -7,8 +7,8 @@ import { benchBurst } from './burst/burst.ts';
 import { BURST_COMMAND } from './burst/options.ts';
 import { benchCache } from './cache/cache.ts';
 import { CACHE_COMMAND } from './cache/options.ts';
-import { benchCollections } from './collections/collections.ts';
-import { COLLECTIONS_COMMAND } from './collections/options.ts';
+import { benchCommands } from './commands/commands.ts';
+import { COMMANDS_COMMAND } from './commands/options.ts';
 import { benchCrossSlot } from './cross-slot/cross-slot.ts';
 import { CROSS_SLOT_COMMAND } from './cross-slot/options.ts';
 import { benchEngine } from './engine/engine.ts';
@@ -58,7 +58,7 @@ export function benchProgram(): Command {
     LEVELS_COMMAND.create(benchLevels),
     PUBSUB_COMMAND.create(benchPubSub),
     SCRIPT_COMMAND.create(benchScript),
-    COLLECTIONS_COMMAND.create(benchCollections),
+    COMMANDS_COMMAND.create(benchCommands),
     QUEUE_COMMAND.create(benchQueue),
     LIBRARY_COMMAND.create(benchLibrary),
     CROSS_SLOT_COMMAND.create(benchCrossSlot),
