@@ -5,6 +5,7 @@
  *     head fields  u32 length of the string | u16 page size
  *     page         u8 `OVERFLOW_PAGE_KIND` | a sparse array (`sparse-bytes.ts`)
  */
+import { onesInRange } from '@torc/base/bit-count';
 import { ByteRange } from '@torc/base/byte-range';
 import { copyBytes, dataViewOf, readU32 } from '@torc/base/bytes';
 import { PAGED_STRING } from '@torc/base/record/value-type';
@@ -40,12 +41,7 @@ export function pagedStringLength(bytes: Uint8Array, at: number): number {
 /** Returns the size of the zeros for which the string has no pages. Its head is in `[at, end)`. */
 export function unstoredZeroBytes(bytes: Uint8Array, at: number, end: number): number {
   const pageBytes = (bytes[at + PAGE_SIZE_AT] as number) | ((bytes[at + PAGE_SIZE_AT + 1] as number) << 8);
-  let pageCount = 0;
-  for (let next = pageMapOffsetOf(bytes, at) + SPARSE_HEADER_BYTES; next < end; next += 1) {
-    const pairs = (bytes[next] as number) - (((bytes[next] as number) >> 1) & 0x55);
-    const nibbles = (pairs & 0x33) + ((pairs >> 2) & 0x33);
-    pageCount += (nibbles + (nibbles >> 4)) & 0x0f;
-  }
+  const pageCount = onesInRange(dataViewOf(bytes), pageMapOffsetOf(bytes, at) + SPARSE_HEADER_BYTES, end);
   return Math.max(0, pagedStringLength(bytes, at) - pageCount * pageBytes);
 }
 

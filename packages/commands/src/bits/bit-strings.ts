@@ -1,4 +1,6 @@
 /** Bit operations on byte strings. As in Redis, bit 0 is the most significant bit of the first byte. */
+import { onesInRange, onesInWord } from '@torc/base/bit-count';
+import { dataViewOf } from '@torc/base/bytes';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { clampToSafeInteger, type Int64, parseInt64 } from '../values/int64.ts';
@@ -30,31 +32,26 @@ export function countBits(bytes: Uint8Array, start: number, first: number, last:
   const to = start + Math.floor(last / 8);
   const head = 0xff >>> (first % 8);
   const tail = (0xff << (7 - (last % 8))) & 0xff;
-  if (from === to) return ones((bytes[from] as number) & head & tail);
-  let count = ones((bytes[from] as number) & head) + ones((bytes[to] as number) & tail);
-  for (let at = from + 1; at < to; at += 1) count += ones(bytes[at] as number);
-  return count;
+  if (from === to) return onesInWord((bytes[from] as number) & head & tail);
+  const atEnds = onesInWord((bytes[from] as number) & head) + onesInWord((bytes[to] as number) & tail);
+  return atEnds + onesInRange(dataViewOf(bytes), from + 1, to);
 }
 
 /** Returns the offset of the first bit equal to `bit` from `first` to `last`, inclusive, or -1 if there is none. */
 export function findBit(bytes: Uint8Array, start: number, first: number, last: number, bit: number): number {
-  const skipped = bit === 1 ? 0 : 0xff;
-  for (let at = first; at <= last;) {
-    const byte = bytes[start + Math.floor(at / 8)] as number;
-    if (at % 8 === 0 && byte === skipped) {
-      at += 8;
-    } else {
-      if (((byte >>> (7 - (at % 8))) & 1) === bit) return at;
-      at += 1;
-    }
+  const words = dataViewOf(bytes);
+  // XOR with this turns the wanted bits into ones.
+  const flip = bit === 1 ? 0 : -1;
+  const to = start + Math.floor(last / 8);
+  let at = start + Math.floor(first / 8);
+  let found = ((bytes[at] as number) ^ flip) & (0xff >>> (first % 8));
+  if (found === 0 && at < to) {
+    for (at += 1; at + 8 <= to && ((words.getInt32(at) ^ flip) | (words.getInt32(at + 4) ^ flip)) === 0;) at += 8;
+    while (at < to && (((bytes[at] as number) ^ flip) & 0xff) === 0) at += 1;
+    found = ((bytes[at] as number) ^ flip) & 0xff;
   }
-  return -1;
-}
-
-function ones(byte: number): number {
-  let left = byte - ((byte >>> 1) & 0x55);
-  left = (left & 0x33) + ((left >>> 2) & 0x33);
-  return (left + (left >>> 4)) & 0x0f;
+  const offset = 8 * (at - start) + Math.clz32(found) - 24;
+  return found !== 0 && offset <= last ? offset : -1;
 }
 
 /** An inclusive range of bit offsets. */

@@ -1,4 +1,5 @@
 /** BITOP AND|OR|XOR|NOT destination key [key …]. */
+import { dataViewOf } from '@torc/base/bytes';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { deleteKey, lookUpStringOrHead, writeKey } from '../key-access.ts';
@@ -86,8 +87,14 @@ function* combine(operation: Operation, into: Uint8Array, other: Uint8Array): Ti
 }
 
 function combineRange(operation: Operation, into: Uint8Array, other: Uint8Array, start: number, end: number): void {
-  if (operation === 'and') for (let at = start; at < end; at += 1) (into[at] as number) &= other[at] as number;
-  else if (operation === 'or') for (let at = start; at < end; at += 1) (into[at] as number) |= other[at] as number;
-  else if (operation === 'xor') for (let at = start; at < end; at += 1) (into[at] as number) ^= other[at] as number;
-  else for (let at = start; at < end; at += 1) into[at] = ~(other[at] as number);
+  const [a, b] = [dataViewOf(into), dataViewOf(other)];
+  const code = OPERATIONS.indexOf(operation);
+  let at = start;
+  for (; at + 4 <= end; at += 4) a.setInt32(at, combined(code, a.getInt32(at, true), b.getInt32(at, true)), true);
+  for (; at < end; at += 1) a.setUint8(at, combined(code, a.getUint8(at), b.getUint8(at)));
+}
+
+/** `code` is the operation's index in `OPERATIONS`. */
+function combined(code: number, a: number, b: number): number {
+  return code === 0 ? a & b : code === 1 ? a | b : code === 2 ? a ^ b : ~b;
 }

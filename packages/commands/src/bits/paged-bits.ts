@@ -11,6 +11,9 @@ import { type BitRange, countBits, findBit } from './bit-strings.ts';
 
 const NEW_BYTE = ByteSpan.of(new Uint8Array(1));
 
+/** All commands share this buffer, so none may keep a part across a yield. */
+const PART = new Uint8Array(STRING_STEP_BYTES);
+
 /** BITPOS often ends early, so the first part of a range is small. */
 const FIRST_PART_BYTES = 1024;
 
@@ -61,13 +64,14 @@ interface Part extends BitRange {
   readonly start: number;
 }
 
-/** Reads a range in parts, whose size doubles up to that of a step. */
+/** Reads a range in parts, whose size grows up to that of a step. */
 function* partsOf(value: PagedString, range: BitRange, firstPartBytes: number): Generator<Part> {
   const end = Math.floor(range.last / 8) + 1;
   let sizeBytes = firstPartBytes;
-  for (let from = Math.floor(range.first / 8); from < end; sizeBytes = Math.min(2 * sizeBytes, STRING_STEP_BYTES)) {
+  for (let from = Math.floor(range.first / 8); from < end; sizeBytes = Math.min(8 * sizeBytes, STRING_STEP_BYTES)) {
     const to = Math.min(end, from + sizeBytes);
-    const bytes = value.read(from, to);
+    const bytes = PART.subarray(0, to - from).fill(0);
+    value.readInto(bytes, from);
     yield { bytes, start: -from, first: Math.max(range.first, 8 * from), last: Math.min(range.last, 8 * to - 1) };
     from = to;
   }

@@ -10,7 +10,7 @@
  */
 import { asciiBytes, equalBytes, dataViewOf } from '@torc/base/bytes';
 import { CommandAborted } from '../errors.ts';
-import { REGISTER_COUNT, DISTINCT_VALUES_PER_REGISTER } from './registers.ts';
+import { Histogram, REGISTER_COUNT, DISTINCT_VALUES_PER_REGISTER } from './registers.ts';
 
 const MAGIC = asciiBytes('HYLL');
 const ENCODING_AT = 4;
@@ -30,6 +30,8 @@ const MAX_REPEATS = 4;
 const MAX_SPARSE_VALUE = 32;
 /** The default of Redis's setting `hll-sparse-max-bytes`. */
 const MAX_SPARSE_BYTES = 3000;
+
+const SPARSE_VALUE = withHeader(SPARSE, MAX_SPARSE_BYTES + 2);
 
 /** Aborts the command unless the header and the length are those of a HyperLogLog. */
 export function requireHyperLogLog(value: Uint8Array): void {
@@ -66,11 +68,35 @@ export function setDenseRegister(value: Uint8Array, index: number, register: num
 
 /** Raises each of `registers` to the stored one. Aborts the command if the runs do not add up to all registers. */
 export function mergeRegisters(registers: Uint8Array, value: Uint8Array): void {
-  if (isDense(value)) {
-    for (let index = 0; index < REGISTER_COUNT; index += 1)
-      raiseRegisterIfLower(registers, index, denseRegister(value, index));
-    return;
+  if (!isDense(value)) return forEachSparseRegister(value, (index, one) => raiseRegisterIfLower(registers, index, one));
+  const [words, merged] = [dataViewOf(value), dataViewOf(registers)];
+  for (let index = 0, at = HEADER_BYTES; index < REGISTER_COUNT; index += 4, at += 3) {
+    const own = merged.getInt32(index, true);
+    const stored = fourRegisters(words, at);
+    // A register has six bits, so the top bit of each byte shows where the subtraction has borrowed.
+    const keepsOwn = Math.imul((((own | 0x80808080) - stored) >>> 7) & 0x01010101, 0x3f);
+    merged.setInt32(index, (own & keepsOwn) | (stored & ~keepsOwn), true);
   }
+}
+
+/** Returns the number of registers with each value. Aborts the command as `mergeRegisters` does. */
+export function histogramOfValue(value: Uint8Array): Histogram {
+  const histogram = new Histogram();
+  if (isDense(value)) {
+    const words = dataViewOf(value);
+    for (let at = HEADER_BYTES; at < DENSE_BYTES; at += 3) histogram.addFour(fourRegisters(words, at));
+  } else forEachSparseRegister(value, (_, register) => histogram.addFour(register));
+  return histogram;
+}
+
+/** Returns the four dense registers in the three bytes from `at` on, one in each byte. */
+function fourRegisters(words: DataView, at: number): number {
+  const bits = words.getInt32(at - 1, true) >>> 8;
+  return (bits & 0x3f) | ((bits << 2) & 0x3f00) | ((bits << 4) & 0x3f0000) | ((bits << 6) & 0x3f000000);
+}
+
+/** Visits the registers that are not zero. */
+function forEachSparseRegister(value: Uint8Array, visit: (index: number, register: number) => unknown): void {
   let index = 0;
   let at = HEADER_BYTES;
   while (at < value.length && index < REGISTER_COUNT) {
@@ -79,7 +105,7 @@ export function mergeRegisters(registers: Uint8Array, value: Uint8Array): void {
     else if (byte < VALUES) index += (((byte - LONG_ZEROS) << 8) | (value[at++] ?? 0)) + 1;
     else {
       const end = index + (byte % MAX_REPEATS) + 1;
-      for (; index < end; index += 1) raiseRegisterIfLower(registers, index, ((byte - VALUES) >>> 2) + 1);
+      for (; index < end; index += 1) visit(index, ((byte - VALUES) >>> 2) + 1);
     }
   }
   if (index !== REGISTER_COUNT || at !== value.length) {
@@ -94,22 +120,31 @@ export function raiseRegisterIfLower(registers: Uint8Array, index: number, regis
   return isLower;
 }
 
-/** Uses the sparse encoding if `maySparse` is set and the registers fit it. */
+/** Uses the sparse encoding if `maySparse` is set and the registers fit it. The next call may overwrite the result. */
 export function encodeRegisters(registers: Uint8Array, maySparse: boolean): Uint8Array {
   const sparse = maySparse ? encodeSparse(registers) : undefined;
   if (sparse !== undefined) return sparse;
   const value = withHeader(DENSE, DENSE_BYTES);
-  for (let index = 0; index < REGISTER_COUNT; index += 1) setDenseRegister(value, index, registers[index] as number);
+  const words = dataViewOf(registers);
+  for (let index = 0, at = HEADER_BYTES; index < REGISTER_COUNT; index += 4, at += 3) {
+    const four = words.getInt32(index, true);
+    value[at] = (four & 0x3f) | ((four >>> 2) & 0xc0);
+    value[at + 1] = ((four >>> 10) & 0x0f) | ((four >>> 12) & 0xf0);
+    value[at + 2] = ((four >>> 20) & 0x03) | ((four >>> 22) & 0xfc);
+  }
   return value;
 }
 
 function encodeSparse(registers: Uint8Array): Uint8Array | undefined {
-  const value = withHeader(SPARSE, MAX_SPARSE_BYTES + 2);
+  const value = SPARSE_VALUE;
+  const words = dataViewOf(registers);
   let at = HEADER_BYTES;
   for (let index = 0; index < REGISTER_COUNT;) {
     const register = registers[index] as number;
     const limit = register === 0 ? REGISTER_COUNT : Math.min(REGISTER_COUNT, index + MAX_REPEATS);
     const first = index;
+    if (register === 0)
+      while (index + 8 <= limit && (words.getInt32(index) | words.getInt32(index + 4)) === 0) index += 8;
     while (index < limit && registers[index] === register) index += 1;
     const repeats = index - first - 1;
     if (register > 0) value[at++] = VALUES | ((register - 1) << 2) | repeats;

@@ -13,6 +13,7 @@ import {
   cachedCardinality,
   denseRegister,
   encodeRegisters,
+  histogramOfValue,
   isDense,
   mergeRegisters,
   raiseRegisterIfLower,
@@ -22,6 +23,7 @@ import {
 import {
   estimateCardinality,
   hashToRegisterIndexAndValue,
+  Histogram,
   REGISTER_COUNT,
   DISTINCT_VALUES_PER_REGISTER,
 } from './registers.ts';
@@ -127,19 +129,18 @@ function countOne(call: Call): void {
   const value = viewedValue(call);
   const cached = cachedCardinality(value);
   if (cached !== undefined) return call.reply.int64(cached);
-  mergeRegisters(REGISTERS.fill(0), value);
-  replyEstimate(call, REGISTERS);
+  replyEstimate(call, histogramOfValue(value));
 }
 
 function* countUnion(call: Call): TimeSlicedSteps {
   const registers = new Uint8Array(REGISTER_COUNT);
   yield* mergeKeys(call, registers);
-  replyEstimate(call, registers);
+  replyEstimate(call, Histogram.of(registers));
 }
 
 /** Only a forged value has an estimate beyond 64 bits. Redis then answers with the lowest integer. */
-function replyEstimate({ reply }: Call, registers: Uint8Array): void {
-  const count = estimateCardinality(registers);
+function replyEstimate({ reply }: Call, histogram: Histogram): void {
+  const count = estimateCardinality(histogram);
   reply.int64(count < 2 ** 63 ? BigInt(count) : INT64_MIN);
 }
 

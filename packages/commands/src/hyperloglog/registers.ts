@@ -3,6 +3,7 @@
  * has seen in the rest of a hash, plus one. The estimator is that of Otmar Ertl, "New cardinality estimation
  * algorithms for HyperLogLog sketches" (2017).
  */
+import { dataViewOf } from '@torc/base/bytes';
 import { murmurHash64A } from './murmur.ts';
 
 const INDEX_BITS = 14;
@@ -28,14 +29,47 @@ function trailingZeros(word: number): number {
   return 31 - Math.clz32(word & -word);
 }
 
+/** Counts the registers with each value above zero. All instances share their counters, so use one at a time. */
+export class Histogram {
+  /** Neighbouring registers have counters of their own, because equal ones would wait for each other's increments. */
+  static readonly #counts = new Int32Array(4 * DISTINCT_VALUES_PER_REGISTER);
+
+  constructor() {
+    Histogram.#counts.fill(0);
+  }
+
+  static of(registers: Uint8Array): Histogram {
+    const [histogram, words] = [new Histogram(), dataViewOf(registers)];
+    for (let index = 0; index < REGISTER_COUNT; index += 4) {
+      const four = words.getInt32(index, true);
+      if (four !== 0) histogram.addFour(four);
+    }
+    return histogram;
+  }
+
+  /** Each byte of `four` is a register. */
+  addFour(four: number): void {
+    const counts = Histogram.#counts;
+    (counts[(four & 0x3f) << 2] as number) += 1;
+    (counts[((four >>> 6) & 0xfc) | 1] as number) += 1;
+    (counts[((four >>> 14) & 0xfc) | 2] as number) += 1;
+    (counts[((four >>> 22) & 0xfc) | 3] as number) += 1;
+  }
+
+  countOf(value: number): number {
+    let count = 0;
+    for (let at = 4 * value; at < 4 * value + 4; at += 1) count += Histogram.#counts[at] as number;
+    return count;
+  }
+}
+
 /** Estimates the number of distinct elements. The result is infinite if all registers are saturated. */
-export function estimateCardinality(registers: Uint8Array): number {
-  const histogram = new Uint16Array(DISTINCT_VALUES_PER_REGISTER);
-  for (let index = 0; index < REGISTER_COUNT; index += 1) (histogram[registers[index] as number] as number) += 1;
-  const shareOf = (value: number): number => (histogram[value] as number) / REGISTER_COUNT;
-  let sum = REGISTER_COUNT * tau(1 - shareOf(RUN_BITS + 1));
-  for (let value = RUN_BITS; value >= 1; value -= 1) sum = (sum + (histogram[value] as number)) / 2;
-  sum += REGISTER_COUNT * sigma(shareOf(0));
+export function estimateCardinality(histogram: Histogram): number {
+  let zeros = REGISTER_COUNT;
+  for (let value = 1; value < DISTINCT_VALUES_PER_REGISTER; value += 1) zeros -= histogram.countOf(value);
+  let sum = REGISTER_COUNT * tau(1 - histogram.countOf(RUN_BITS + 1) / REGISTER_COUNT);
+  for (let value = RUN_BITS; value >= 1; value -= 1) sum = (sum + histogram.countOf(value)) / 2;
+  sum += REGISTER_COUNT * sigma(zeros / REGISTER_COUNT);
   return Math.round((ALPHA * REGISTER_COUNT * REGISTER_COUNT) / sum);
 }
 

@@ -6,6 +6,7 @@
  * A key is given by its hash and its ring position. The 32-bit hash alone would not do: among 100 million keys, 2 % of
  * all absent keys have the hash of a present one, however large the filter is.
  */
+import { onesInWord } from '@torc/base/bit-count';
 import { mix32 } from '@torc/base/hash';
 
 export const FILTER_BLOCK_BYTES = 64;
@@ -63,7 +64,7 @@ export class BlockedBloomFilter {
   get setShare(): number {
     const words = Math.min(this.#words.length, SAMPLED_WORDS);
     let set = 0;
-    for (let i = 0; i < words; i += 1) set += setBitsOf(this.#words[i] as number);
+    for (let i = 0; i < words; i += 1) set += onesInWord(this.#words[i] as number);
     return set / (32 * words);
   }
 
@@ -87,10 +88,4 @@ export class BlockedBloomFilter {
 function next(bits: number): number {
   const h = Math.imul(bits, 0x9e3779b1);
   return h ^ (h >>> 15);
-}
-
-function setBitsOf(word: number): number {
-  let bits = word - ((word >>> 1) & 0x55555555);
-  bits = (bits & 0x33333333) + ((bits >>> 2) & 0x33333333);
-  return Math.imul((bits + (bits >>> 4)) & 0x0f0f0f0f, 0x01010101) >>> 24;
 }

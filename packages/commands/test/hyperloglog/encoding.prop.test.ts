@@ -1,0 +1,35 @@
+/** Compares the code that takes four registers at a time with loops over single ones. */
+import assert from 'node:assert/strict';
+import { test } from 'node:test';
+import * as fc from 'fast-check';
+import { denseRegister, encodeRegisters, histogramOfValue, mergeRegisters } from '../../src/hyperloglog/encoding.ts';
+import { Histogram, REGISTER_COUNT } from '../../src/hyperloglog/registers.ts';
+
+/** The registers near both ends, so that many are neighbours. */
+const index = fc.integer({ min: -40, max: 40 }).map((at) => (at + REGISTER_COUNT) % REGISTER_COUNT);
+const registers = fc.constantFrom(32, 63).chain((max) =>
+  fc.array(fc.tuple(index, fc.nat(max)), { size: 'medium' }).map((pairs) => {
+    const all = new Uint8Array(REGISTER_COUNT);
+    for (const [at, value] of pairs) all[at] = value;
+    return all;
+  }),
+);
+
+const countsOf = (histogram: Histogram) => Array.from({ length: 63 }, (_, n) => histogram.countOf(n + 1));
+
+test('both encodings keep every register, and merging takes the higher one', async () => {
+  await fc.assert(
+    fc.property(registers, registers, fc.boolean(), (stored, own, maySparse) => {
+      const value = encodeRegisters(stored, maySparse);
+      if (!maySparse) assert.ok(stored.every((register, at) => denseRegister(value, at) === register));
+      const counts = Array(64).fill(0);
+      for (const register of stored) counts[register] += 1;
+      assert.deepEqual(countsOf(histogramOfValue(value)), counts.slice(1));
+      assert.deepEqual(countsOf(Histogram.of(stored)), counts.slice(1));
+      const higher = own.map((register, at) => Math.max(register, stored[at]));
+      mergeRegisters(own, value);
+      assert.deepEqual(own, higher);
+    }),
+    { seed: 1, numRuns: 100 },
+  );
+});
