@@ -14,8 +14,11 @@ import { notifyKeyspaceEvent } from './pubsub/notify.ts';
 import { YieldPacer } from './slicing/yield-pacer.ts';
 import type { TimeSlicedSteps } from './slicing/sliced.ts';
 
+/** Only this many inputs of a command remember their recent pages, which can take 1 MiB for each. */
+const MAX_REMEMBERING_INPUTS = 16;
+
 /** Opens the collections in the arguments from `first` up to `end`, which then stay open together. */
-export function* openCollectionsOfInputKeys<Source>(
+export function* openCollectionsOfInputKeys<Source extends { readonly collection: Collection } | undefined>(
   { node }: Call,
   first: number,
   end: number,
@@ -29,7 +32,8 @@ export function* openCollectionsOfInputKeys<Source>(
   const sources: Source[] = [];
   const pace = new YieldPacer();
   for (let arg = first; arg < end; arg += 1) {
-    sources.push(open(arg));
+    const source = open(arg);
+    if (sources.push(source) > MAX_REMEMBERING_INPUTS) source?.collection.head.stopRememberingPages();
     if (pace.shouldYield(0)) yield;
   }
   return sources;

@@ -23,6 +23,7 @@ import {
   type PageMemoryReleaseCounter,
   PAGE_USED_AFTER_RELEASE_MESSAGE,
 } from './page-store.ts';
+import { RecentPages } from './recent-pages.ts';
 import type { ByteSpan } from './span.ts';
 import { SPARSE_HEADER_BYTES } from './sparse-bytes.ts';
 
@@ -39,6 +40,9 @@ const NEXT_PAGE_AT = 24;
 const PAGE_NUMBER_BYTES = 6;
 const IDENTITY_BYTES = NEXT_PAGE_AT + PAGE_NUMBER_BYTES;
 const TWO_32 = 4294967296;
+
+/** Most commands read fewer pages, and would not repay the table of recent pages. */
+const READS_BEFORE_RECENT = 24;
 
 /** Returns the head of a collection whose trees are empty and whose fields are zero. */
 export function emptyCollectionHead(treeCount: number, fieldBytes: number): ByteRange {
@@ -109,6 +113,9 @@ export class CollectionHeadRecord {
   #flags: number;
   #nextPage = 0;
   #draft: UncommittedPageDraft | undefined;
+  /** The reads that are left before pages are remembered, or -1 if they never are. */
+  #readsBeforeRecent = READS_BEFORE_RECENT;
+  #recent: RecentPages | undefined;
 
   constructor(store: PageStore, content: ByteRange) {
     const { bytes, words, start, end } = content;
@@ -162,6 +169,7 @@ export class CollectionHeadRecord {
   /** See `UncommittedPageDraft.splice`. */
   splice(offset: number, removedBytes: number, insertedBytes: number): number {
     this.edits += 1;
+    this.stopRememberingPages();
     return (this.#draft ??= this.store.editHead(this.#opened)).splice(offset, removedBytes, insertedBytes);
   }
 
@@ -203,16 +211,28 @@ export class CollectionHeadRecord {
   }
 
   readPage(number: number): ByteRange {
+    const recent = this.#recent?.get(number);
+    if (recent !== undefined) return recent;
     const page = this.identity === undefined ? undefined : this.store.read(this.identity, number);
     if (page === undefined) throw new DamagedCollectionError(`page ${number} is missing`);
+    if (this.#readsBeforeRecent > 0) this.#readsBeforeRecent -= 1;
+    else if (this.#readsBeforeRecent === 0) (this.#recent ??= new RecentPages()).add(number, page);
     return page;
   }
 
+  /** Makes every further read ask the store, so that the collection keeps no pages but those of its cursors. */
+  stopRememberingPages(): void {
+    this.#readsBeforeRecent = -1;
+    this.#recent = undefined;
+  }
+
   editPage(number: number, content: ByteRange): UncommittedPageDraft {
+    this.stopRememberingPages();
     return this.store.edit(this.identity as CollectionIdAndHashSeed, number, content);
   }
 
   freePage(number: number, sizeBytes: number): void {
+    this.stopRememberingPages();
     this.store.free(this.identity as CollectionIdAndHashSeed, number, sizeBytes);
   }
 

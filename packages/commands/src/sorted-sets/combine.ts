@@ -7,6 +7,7 @@ import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 
 /** The part of `SortedSet` that an input needs. */
 export interface SetOperationInput {
+  readonly collection: Collection;
   readonly count: number;
   score(member: ByteSpan): number | undefined;
   from(rank: 0): { next(): boolean; readonly member: ByteSpan; readonly score: number };
@@ -37,6 +38,7 @@ export function unsortedSetAsOperationInput(collection: Collection): SetOperatio
   const set = new SetCollection(collection);
   const { map } = set;
   return {
+    collection,
     count: set.count,
     score: (member) => (set.has(member) ? 1 : undefined),
     from(): ReturnType<SetOperationInput['from']> {
