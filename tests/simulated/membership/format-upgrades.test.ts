@@ -20,7 +20,7 @@ function agreedProtocol({ world }: SimRing): number | undefined {
 async function remove(ring: SimRing, node: string): Promise<void> {
   const removal = callMembershipApi(ring.sim('n1'), (api) => api.apply({ kind: 'remove', node }));
   const change = await ring.world.settle(removal);
-  assert.ok(!('refused' in change), JSON.stringify(change));
+  assert.ok(change !== undefined && !('refused' in change), JSON.stringify(change));
   await ring.world.until(() => agreedProtocol(ring) === PROTOCOL, { stepMs: 200 });
 }
 

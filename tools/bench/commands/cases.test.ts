@@ -3,7 +3,7 @@ import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { DATA_COMMANDS } from '@torc/commands/data-commands';
 import { casesOf, SUITES, WITHOUT_DATA } from './cases.ts';
-import { commandNamesOf, expand, SIZES } from './template.ts';
+import { commandNamesOf, expand, type Size, SIZES } from './template.ts';
 
 test('every data command is timed, or is listed as independent of data', () => {
   const timed = new Set(SUITES.flatMap(casesOf).flatMap(({ call }) => commandNamesOf(call)));
@@ -13,7 +13,7 @@ test('every data command is timed, or is listed as independent of data', () => {
 
 test('a template has the numbers of its request, key and elements, and keeps quoted text', () => {
   const template = 'HSET h:# [f% @] ; EVAL "return t[1] % #t" 0 ~ $n';
-  assert.deepEqual(expand(template, SIZES[0], 1002), [
+  assert.deepEqual(expand(template, SIZES[0] as Size, 1002), [
     ['HSET', 'h:2', 'f0', '6', 'f1', '5', 'f2', '4', 'f3', '3'],
     ['EVAL', 'return t[1] % #t', '0', '1002', '4'],
   ]);

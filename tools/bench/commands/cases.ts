@@ -20,11 +20,11 @@ export interface Suite {
 
 /** The commands that have no case, because their work does not depend on data. */
 export const WITHOUT_DATA: readonly string[] = [
-  ...['asking', 'echo', 'ping', 'quit', 'readonly', 'readwrite', 'select', 'time', 'torc.level', 'wait'],
-  ...['function', 'script', 'swapdb', 'torc.explain', 'torc.resolve'],
+  'asking echo ping quit readonly readwrite select time torc.level wait',
+  'function script swapdb torc.explain torc.resolve',
   // `bench -- pubsub` and `bench -- feed` time these with their subscribers and readers.
-  ...['publish', 'pubsub', 'spublish', 'torc.feed'],
-];
+  'publish pubsub spublish torc.feed',
+].flatMap((names) => names.split(' '));
 
 /** The year 2100. */
 const [AT_SECONDS, AT_MS] = ['4102444800', '4102444800000'];

@@ -10,9 +10,9 @@ const run = fc.tuple(fc.oneof(fc.constantFrom(0, 0xff), fc.nat(0xff)), fc.intege
 test('any range of any string has the count and the first positions that its bits have', async () => {
   await fc.assert(
     fc.property(fc.array(run, { minLength: 1, maxLength: 5 }), fc.nat(), fc.nat(), (runs, a, b) => {
-      const value = runs.flatMap(([byte, length]) => Array(length).fill(byte));
+      const value = runs.flatMap(([byte, length]) => Array<number>(length).fill(byte));
       const bytes = Uint8Array.from([0xaa, 0xaa, 0xaa, ...value]);
-      const [first, last] = [a % (8 * value.length), b % (8 * value.length)].sort((x, y) => x - y);
+      const [first = 0, last = 0] = [a % (8 * value.length), b % (8 * value.length)].sort((x, y) => x - y);
       const bits = Array.from({ length: last - first + 1 }, (_, n) => bitAt(bytes, START, bytes.length, first + n));
       assert.equal(countBits(bytes, START, first, last), bits.filter(Boolean).length);
       for (const bit of [0, 1])

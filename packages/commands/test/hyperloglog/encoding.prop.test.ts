@@ -22,11 +22,11 @@ test('both encodings keep every register, and merging takes the higher one', asy
     fc.property(registers, registers, fc.boolean(), (stored, own, maySparse) => {
       const value = encodeRegisters(stored, maySparse);
       if (!maySparse) assert.ok(stored.every((register, at) => denseRegister(value, at) === register));
-      const counts = Array(64).fill(0);
-      for (const register of stored) counts[register] += 1;
-      assert.deepEqual(countsOf(histogramOfValue(value)), counts.slice(1));
-      assert.deepEqual(countsOf(Histogram.of(stored)), counts.slice(1));
-      const higher = own.map((register, at) => Math.max(register, stored[at]));
+      const used = stored.filter((register) => register > 0);
+      const counts = Array.from({ length: 63 }, (_, n) => used.filter((register) => register === n + 1).length);
+      assert.deepEqual(countsOf(histogramOfValue(value)), counts);
+      assert.deepEqual(countsOf(Histogram.of(stored)), counts);
+      const higher = own.map((register, at) => Math.max(register, stored[at] ?? 0));
       mergeRegisters(own, value);
       assert.deepEqual(own, higher);
     }),
