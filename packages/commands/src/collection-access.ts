@@ -14,8 +14,8 @@ import { notifyKeyspaceEvent } from './pubsub/notify.ts';
 import { YieldPacer } from './slicing/yield-pacer.ts';
 import type { TimeSlicedSteps } from './slicing/sliced.ts';
 
-/** Only this many inputs of a command remember their recent pages, which can take 1 MiB for each. */
-const MAX_REMEMBERING_INPUTS = 16;
+/** With more inputs, none remembers its recent pages, because these would keep too many copies alive. */
+const MAX_REMEMBERING_INPUTS = 8;
 
 /** Opens the collections in the arguments from `first` up to `end`, which then stay open together. */
 export function* openCollectionsOfInputKeys<Source extends { readonly collection: Collection } | undefined>(
@@ -33,7 +33,8 @@ export function* openCollectionsOfInputKeys<Source extends { readonly collection
   const pace = new YieldPacer();
   for (let arg = first; arg < end; arg += 1) {
     const source = open(arg);
-    if (sources.push(source) > MAX_REMEMBERING_INPUTS) source?.collection.head.stopRememberingPages();
+    if (end - first > MAX_REMEMBERING_INPUTS) source?.collection.head.stopRememberingPages();
+    sources.push(source);
     if (pace.shouldYield(0)) yield;
   }
   return sources;

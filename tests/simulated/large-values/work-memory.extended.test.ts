@@ -73,6 +73,17 @@ for (const [form, commands] of Object.entries({
   });
 }
 
+test('a reply that repeats a few small members waits like any other large read', async () => {
+  const world = await open();
+  await ask(world, `SADD set ${Array.from({ length: 10 }, (_, n) => String(n).repeat(3000)).join(' ')}`);
+  const readers = slowReaders(world, 12, 'SRANDMEMBER set -400');
+  await world.scheduler.runFor(500);
+  assert.ok(answered(readers).length <= 4, answered(readers).join());
+  for (const reader of readers) reader.socket.drain();
+  await world.scheduler.runFor(2000);
+  assert.equal(answered(readers).length, 12);
+});
+
 test('a transaction that waits for memory runs once, and checks its watched keys afterwards', async () => {
   const world = await open();
   const readers = slowReaders(world, 3, 'GET large');

@@ -67,6 +67,7 @@ function runWithinBudget(call: Call, steps: TimeSlicedSteps): void {
     do {
       const { pageLookups } = node;
       countWorkOrRestart(call, WORK_UNITS_PER_YIELD + pageLookups - countedPages);
+      node.runSize.cover(call.reply.end - call.replyBegin);
       countedPages = pageLookups;
       yields += 1;
       const isLong =

@@ -103,6 +103,11 @@ export class RunSizeMeter {
     if (this.#bytes > this.#limitBytes) this.#onLimit();
   }
 
+  /** Raises the count to the size of the reply, which can repeat bytes that were read once. Throws a `Restart`. */
+  cover(replyBytes: number): void {
+    if (replyBytes > this.#bytes) this.add(replyBytes - this.#bytes);
+  }
+
   /** Like `add`, for bytes that are stored, and so do not enlarge the reply. */
   addWritten(bytes: number): void {
     if (this.#limitBytes !== UNLIMITED_BYTES) this.#writtenBytes += bytes;
