@@ -7,7 +7,7 @@ import type { Case, Suite } from './cases.ts';
 import { PipelinedConnection } from './pipelined-connection.ts';
 import { commandNamesOf, encodeRequest, expand, type Size } from './template.ts';
 
-/** Requests are encoded before the time starts. They then repeat, unless they remove data or name something `new`. */
+/** Requests are encoded before the time starts. They then repeat, unless each must be unique. */
 const MAX_ENCODED = { requests: 40_000, repeatedRequests: 2000, bytes: 16 * 1024 * 1024 };
 /** Limits the data that `Case.before` stores for one measurement. */
 const MAX_PREPARED_ELEMENTS = 300_000;
@@ -47,13 +47,12 @@ export class CaseLoad {
 
   /** Times about as many requests as took `seconds` in the previous measurement. */
   async measure(seconds: number): Promise<Measurement> {
-    const { before, call, isSingle, size } = this.#workload;
+    const { before, call, isSingle, isUnique, size } = this.#workload;
     const pipeline = isSingle === true ? 1 : this.#workload.pipeline;
-    const elementsPerRequest = before?.startsWith('COPY') === true ? size.elements : size.batch;
-    const limit = before === undefined ? Infinity : MAX_PREPARED_ELEMENTS / elementsPerRequest;
+    const limit = before === undefined ? Infinity : MAX_PREPARED_ELEMENTS / preparedElementsOf(before, size);
     const wanted = isSingle === true ? 1 : Math.min(Math.max(this.#requestsPerSecond * seconds, 64), limit);
     const first = this.#nextRequest;
-    const isRepeatable = before === undefined && !call.includes('new');
+    const isRepeatable = before === undefined && isUnique !== true && !call.includes('new');
     const distinct = Math.min(wanted, isRepeatable ? MAX_ENCODED.repeatedRequests : MAX_ENCODED.requests);
     const pipelines = this.#encode(call, first, distinct, pipeline);
     const count = isRepeatable ? Math.ceil(wanted / pipeline) : pipelines.length;
@@ -103,4 +102,10 @@ export class CaseLoad {
       return { operations, opsPerSec: (1000 * operations) / (performance.now() - beganMs) };
     });
   }
+}
+
+/** A large value counts as much as a batch of elements. */
+function preparedElementsOf(before: string, { batch, elements }: Size): number {
+  if (before.startsWith('COPY')) return elements;
+  return /\[|\$n|\$value/.test(before) ? batch : 1;
 }

@@ -14,7 +14,7 @@ test('every data command is timed, or is listed as independent of data', () => {
 test('a template has the numbers of its request, key and elements, and keeps quoted text', () => {
   const template = 'HSET h:# [f% @] ; EVAL "return t[1] % #t" 0 ~ $n';
   assert.deepEqual(expand(template, SIZES[0] as Size, 1002), [
-    ['HSET', 'h:2', 'f0', '6', 'f1', '5', 'f2', '4', 'f3', '3'],
+    ['HSET', 'h:2', 'f0', '7', 'f1', '6', 'f2', '5', 'f3', '4'],
     ['EVAL', 'return t[1] % #t', '0', '1002', '4'],
   ]);
 });

@@ -5,6 +5,8 @@ export interface Case {
   readonly before?: string;
   /** The same work for a server that lacks the command. */
   readonly elsewhere?: string;
+  /** Whether a repeated request would change nothing. That is assumed if the call has `before`, or the word `new`. */
+  readonly isUnique?: boolean;
   /** Whether one request uses up the data, so that only one is timed at a time. */
   readonly isSingle?: boolean;
 }
@@ -69,7 +71,7 @@ const bits: Suite = {
   data: ['MSET a:# $value b:# $value', 'SETBIT zeros:# $bits 1', 'PFADD p:# {m%}', 'PFADD q:# {n%}'],
   cases: [
     'GETBIT a:# @',
-    'SETBIT a:# @ 1',
+    'SETBIT a:# @ 1 ; SETBIT a:# @ 0',
     'BITCOUNT a:#',
     'BITPOS zeros:# 1',
     'BITOP AND out:# a:# b:#',
@@ -78,6 +80,7 @@ const bits: Suite = {
     'BITFIELD_RO a:# [GET u8 %]',
     'PFADD p:# new~',
     'PFADD p:# [new~.%]',
+    // Redis answers this from the count that it has cached in the value.
     'PFCOUNT p:#',
     'PFCOUNT p:# q:#',
     'PFMERGE out:# p:# q:#',
@@ -95,7 +98,7 @@ const keys: Suite = {
     ...[...EXPIRIES, ...EXPIRY_READS].map((call) => call.replace('$', 's:#')),
     ...after('SET t:~ $value EX 600', 'PERSIST t:~', 'MOVE t:~ 1', ...each('RENAME RENAMENX', 't:~ u:~')),
     ...after('MSET [t:~:% value]', ...each('DEL UNLINK', '[t:~:%]')),
-    ...after('COPY h:# t:~', 'DEL t:~', 'RENAME t:~ u:~'),
+    ...after('COPY h:# hash:~', 'DEL hash:~', 'RENAME hash:~ u:~'),
     'COPY s:# out:# REPLACE',
     'COPY h:# out:# REPLACE',
     'RESTORE out:# 0 PAYLOAD REPLACE',
@@ -190,8 +193,7 @@ const sortedSets: Suite = {
     'ZRANGESTORE out:# z:# 0 $last',
     'ZRANDMEMBER z:# $n',
     'ZSCAN z:# 0 COUNT $n',
-    'ZADD z:# ~ m@',
-    'ZADD z:# [~ m@]',
+    ...['ZADD z:# ~ m@', 'ZADD z:# [~ m@]'].map((call) => ({ call, isUnique: true })),
     'ZINCRBY z:# 7 m@',
     ...each('ZUNION ZINTER ZDIFF', '2 a:# b:# WITHSCORES'),
     ...each('ZUNIONSTORE ZINTERSTORE ZDIFFSTORE', 'out:# 2 a:# b:#'),
@@ -225,8 +227,8 @@ const places: Suite = {
   ],
 };
 
-/** A script that appends the entries `ARGV[1]-1` and so on to a stream. */
-const APPEND = `EVAL "for i = 1, ARGV[2] do redis.call('XADD', KEYS[1], ARGV[1] .. '-' .. i, 'event', 'added') end" 1`;
+/** A script that appends the entries `ARGV[1]-0` and so on to a stream. */
+const APPEND = `EVAL "for i = 0, ARGV[2] - 1 do redis.call('XADD', KEYS[1], ARGV[1] .. '-' .. i, 'event', 'added') end" 1`;
 const NEW_ENTRIES = `${APPEND} t:~ 1 $n ; XGROUP CREATE t:~ g 0`;
 const PENDING_ENTRIES = `${NEW_ENTRIES} ; XREADGROUP GROUP g c STREAMS t:~ >`;
 

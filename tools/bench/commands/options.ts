@@ -21,7 +21,7 @@ export const COMMANDS_COMMAND = defineCommand({
   description:
     'Runs all cases in one standalone node and one redis-server at appendfsync always, and prints the worst ratio ' +
     'first. Small cases use 1000 keys with 8 elements or 100 bytes, from 50 connections. Large ones use one key ' +
-    'with 10000 elements or 64 KiB, and name or return 1000 elements, from 8 connections.',
+    'with 10000 elements or 64 KiB, and calls of 1000 elements or of the whole key, from 8 connections.',
   flags: {
     suites: subsetFlag(
       '--suites <list>',

@@ -40,7 +40,7 @@ export function expand(template: string, size: Size, request: number): string[][
       if (name === '#') return String(request % size.keys);
       if (name === '%') return String(item);
       // A prime step visits all elements in a scattered order.
-      if (name === '@') return String(((request + item) * 7919) % size.elements);
+      if (name === '@') return String(((Math.floor(request / size.keys) + item) * 7919) % size.elements);
       return variables[name]?.(item) ?? name;
     });
   const wordsOf = (part: string): string[] => {
