@@ -16,6 +16,8 @@
  *    does that for all partitions.
  * 4. A request that is part of an addition of nodes is withdrawn if the addition is cancelled before the first switch.
  */
+import { MIN_PROTOCOL } from '@torc/base/protocol';
+import { withFormats } from '../format-upgrades.ts';
 import { assert } from '@torc/base/assert';
 import { databasesClosedForShardingChange, shardingLayoutOf } from '../topology/database-layout.ts';
 import { withNextEpoch } from '../topology/edits.ts';
@@ -85,7 +87,7 @@ export function withShardingLayoutChangeRequests(
     wanted.map(({ db }) => db),
   );
   if (JSON.stringify(requests) === JSON.stringify(earlier)) return unlabelled;
-  const base = withUnshardedPlacementClass(topology);
+  const base = withUnshardedPlacementClass(withFormats(topology, MIN_PROTOCOL));
   const missing = requests.find(
     ({ db }) => placementClassNamed(base, UNSHARDED_PLACEMENT_CLASS).placements[db] === undefined,
   );

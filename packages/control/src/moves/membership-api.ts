@@ -5,9 +5,9 @@
  */
 import type { Clock } from '@torc/base/ports/clock';
 import { MIN_PROTOCOL } from '@torc/base/protocol';
-import { withFormats } from '@torc/cluster/format-upgrades';
 import { planWithinFreeSpace, replicaBytesOf, type DiskUsage } from '@torc/cluster/moves/change-plan';
 import { replicationSummaryOf } from '@torc/cluster/placement/fault-tolerance';
+import { withTargetPlacement } from '@torc/cluster/placement/target-placement';
 import { unfinishedMemberChanges, unfinishedReplicationChange } from '@torc/cluster/moves/unfinished-member-changes';
 import {
   type MemberChangeRequestOrigin,
@@ -244,7 +244,7 @@ export class MembershipApi {
   edit(change: TopologyChange): Promise<RefusedTopologyChange | undefined> {
     return catchTopologyError(async () => {
       await this.#requireFormats();
-      await this.#proposeWithRetries(change);
+      await this.#proposeWithRetries((now) => change(withTargetPlacement(now)));
       return undefined;
     });
   }
@@ -339,8 +339,8 @@ export class MembershipApi {
   }
 
   /**
-   * An edit brings the formats of `MIN_PROTOCOL` itself, so that it can replace a member that delays their upgrade.
-   * Only the oldest formats must wait for that upgrade, which first checks every member for unmerged data.
+   * An edit brings the formats that it needs, so that it can replace a member that delays their upgrade. Only the
+   * oldest formats must wait for that upgrade, which first checks every member for unmerged data.
    */
   async #requireFormats(): Promise<void> {
     const { peers, ring } = this.#member;
@@ -358,7 +358,7 @@ export class MembershipApi {
           'unavailable',
           'this node was removed from the ring: send the request to a current member',
         );
-      if (await this.#member.changes.propose((now) => change(withFormats(now, MIN_PROTOCOL)), deadlineMs)) return;
+      if (await this.#member.changes.propose(change, deadlineMs)) return;
       await sleep(this.#clock, RETRY_MS);
     } while (this.#clock.monotonicMs() < deadlineMs && !this.#member.peers.isClosed);
     throw new MemberChangeRefusal('unavailable', this.#member.changes.mayBeFenced ? MAY_BE_FENCED : NO_MAJORITY);
@@ -385,5 +385,5 @@ function withAddresses(topology: Topology, { addresses = {} }: MembershipChangeO
     const address = member.address ?? (Object.hasOwn(addresses, member.id) ? addresses[member.id] : undefined);
     return address === undefined ? member : { ...member, address };
   });
-  return { ...topology, members };
+  return { ...withTargetPlacement(topology), members };
 }

@@ -1,5 +1,6 @@
 /** Waits until a ring has the formats of a protocol (`@torc/cluster/format-upgrades`), or says why it lacks them. */
 import { hasFormats } from '@torc/cluster/format-upgrades';
+import { MIN_FORMAT_FOR_REPLICA_MOVES } from '@torc/cluster/topology/topology';
 import { sleep } from '@torc/node/time/sleep';
 import type { PickNodeDependencies } from '../shared-parts.ts';
 
@@ -16,7 +17,9 @@ export function obstacleToFormats({ peers, ring }: Omit<Deps, 'clock'>, protocol
   if (older !== undefined) return `member ${ring.nameOf(older)} runs an older release: upgrade it`;
   const absent = lacking[0] ?? ring.others.find((actor) => !peers.isConnected(actor));
   if (absent === undefined) return 'its members have not agreed on the newest formats yet: try again';
-  return `member ${ring.nameOf(absent)} is unreachable, and the upgrade of the ring's formats needs it: start it, on an empty directory if its disk is lost`;
+  const isRemovable = ring.topology.formatNumber >= MIN_FORMAT_FOR_REPLICA_MOVES;
+  const remedy = isRemovable ? 'or remove it' : 'on an empty directory if its disk is lost';
+  return `member ${ring.nameOf(absent)} is unreachable, and the upgrade of the ring's formats needs it: start it, ${remedy}`;
 }
 
 /** Resolves to `undefined` once the ring has the formats, or to the obstacle if it does not get them soon. */
