@@ -6,6 +6,7 @@
  */
 import { InvariantError } from '@torc/base/assert';
 import type { Level } from '@torc/base/consistency-level';
+import { CodecError } from '@torc/base/errors';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { DEFAULT_HINT_POLICY } from '@torc/ring/hints/hint-policy';
 import { burstCountOf } from './bursts.ts';
@@ -181,7 +182,7 @@ export class ClusterRun {
       await this.#heal();
       await this.#check();
     } catch (error) {
-      if (!(error instanceof InvariantError)) throw error;
+      if (!(error instanceof InvariantError || error instanceof CodecError)) throw error;
       this.#violations.push(`invariant violated: ${error.stack ?? error.message}`);
     }
     const struck = Map.groupBy(this.#faults.injected, ({ kind }) => kind);
