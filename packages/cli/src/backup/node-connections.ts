@@ -216,7 +216,8 @@ export class NodeConnections {
       const reply = await pipeline.ask(encodeRespCommand(words), { isOver: false, onSend: () => {} });
       if (!(reply instanceof ErrorReply)) return reply;
       const message = `${address} answered: ${reply.text}`;
-      if (reply.text.startsWith(NEEDS_JOINT_SNAPSHOT_ERROR)) throw new NeedsJointSnapshot(message);
+      if (reply.text.startsWith(NEEDS_JOINT_SNAPSHOT_ERROR))
+        throw new NeedsJointSnapshot('the ring has begun to run commands across slots');
       if (isFullBudgetError(reply.text)) throw new FullBudget(message);
       throw PERMANENT.test(reply.text) ? new BackupError(message) : new TransientBackupError(message);
     } catch (error) {
