@@ -26,12 +26,12 @@ const NODE = 'node --conditions=torc-src';
 
 /** The steps that fail on a busy machine, because they allow no timeout, election or lag. */
 const EXCLUSIVE_STEPS: ReadonlySet<string> = new Set([
-  'extended:process/autoscale/demo',
+  'nightly:process/autoscale/demo',
   'extended:process/backup/failures',
   'extended:process/cache/overfill',
   'extended:process/clients/rails',
   'extended:process/large-values/continuous-writes',
-  'extended:process/sentinel/clients',
+  'nightly:process/sentinel/clients',
 ]);
 
 const VIRTUAL_TIME_PACKAGES: ReadonlySet<string> = new Set([
@@ -72,12 +72,7 @@ export function allSteps({ seed, compatibilityChecks }: StepOptions): readonly S
     simulation('gate', 'seeds', 'whole clusters under faults, seed 2', 'main.ts --seed 2'),
     simulation('gate', 'corpus', 'replay of every simulated run that ever failed', 'corpus.ts'),
     simulation('gate', 'crash', 'crash enumeration of two scripts, and bit flips', 'crash.ts --scripts 2'),
-    simulation(
-      'extended',
-      'extended:seeds',
-      'whole clusters under faults, seeds 3 to 15',
-      'main.ts --seed 3 --seeds 13',
-    ),
+    simulation('extended', 'extended:seeds', 'whole clusters under faults, seeds 3 to 6', 'main.ts --seed 3 --seeds 4'),
     simulation('extended', 'extended:crash', 'crash enumeration of 14 scripts, with its coverage', 'crash.ts'),
     simulation('extended', 'bugs', 'planted bugs are caught', 'bugs.ts --known'),
     ...nightlySteps(seed),
@@ -103,7 +98,7 @@ function nightlySteps(seed: string): readonly Step[] {
   return [
     // The 300 fresh seeds are several steps, so that shards can share them.
     ...[0, 1, 2, 3, 4, 5].map((part) => seeds(`fresh-seeds/${part + 1}`, Number(seed) + 50 * part, 50)),
-    seeds('seeds', 16, 55),
+    seeds('seeds', 7, 64),
     simulate('crash', 'crash enumeration, 40 scripts', `crash.ts --scripts 40 --seed ${seed}`),
     simulate('bugs', 'planted bugs are found without their stored seeds', 'bugs.ts --most 1000'),
     simulate('nodes', 'one node, and one engine', `node-runs.ts --seed ${seed} --runs 1500`),
@@ -121,7 +116,7 @@ function nightlySteps(seed: string): readonly Step[] {
     alone(
       'small-disks',
       '2 GB of expiring values on disks of 400 MB',
-      'tests/process/cache/small-disks.extended.test.ts --whole',
+      'tests/process/cache/small-disks.nightly.test.ts --whole',
     ),
     alone('kubernetes', 'the manifest and the chart, under a real control plane', 'tools/kubernetes/main.ts'),
   ];

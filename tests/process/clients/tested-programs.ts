@@ -1,5 +1,5 @@
 /**
- * The third-party programs that tests run against Torc. `programs.extended.test.ts` runs the entries that have a
+ * The third-party programs that tests run against Torc. `programs.nightly.test.ts` runs the entries that have a
  * `script`, and the list in `docs/start/compatibility.md` is generated from all of them.
  */
 
@@ -17,7 +17,7 @@ export interface TestedProgram {
   readonly test?: string;
 }
 
-const LOGIN = { covers: 'passwords and TLS', test: 'clients/login.extended.test.ts' } as const;
+const LOGIN = { covers: 'passwords and TLS', test: 'clients/login.nightly.test.ts' } as const;
 const FAILURES = {
   covers: 'cluster mode while nodes join, leave and crash',
   test: 'clients/cluster-matrix.nightly.test.ts',
@@ -34,7 +34,7 @@ const LOCKS = { ...LIMITS, covers: 'no lock is held twice while a leader is kill
 
 const JOBS = { covers: 'no job is lost while a leader is killed', test: 'clients/job-queues.ts' } as const;
 
-const SENTINEL = { covers: 'Sentinel, while the master is killed', test: 'sentinel/clients.extended.test.ts' } as const;
+const SENTINEL = { covers: 'Sentinel, while the master is killed', test: 'sentinel/clients.nightly.test.ts' } as const;
 const CACHING = {
   covers: 'client-side caching, while a leader is killed',
   test: 'tracking/client-side-caching.extended.test.ts',
@@ -58,7 +58,7 @@ export const TESTED_PROGRAMS: readonly TestedProgram[] = [
     library: 'redis-benchmark',
     environment: 'system',
     covers: 'load while a node is killed',
-    test: 'clients/redis-py.extended.test.ts',
+    test: 'clients/redis-py.nightly.test.ts',
   },
   { ...IOREDIS, environment: 'root', covers: 'pipelines and reconnecting', test: 'clients/ioredis.gate.test.ts' },
   { ...IOREDIS, ...LOGIN },
@@ -84,7 +84,7 @@ export const TESTED_PROGRAMS: readonly TestedProgram[] = [
   { ...REDIS_PY, ...CACHING },
   { ...REDIS_PY, covers: 'pub/sub and keyspace events', script: 'pubsub.py' },
   { ...LOCKS, ...REDIS_PY, covers: `\`lock()\`: ${LOCKS.covers}` },
-  { ...GO_REDIS, covers: '`DBSize`, also in cluster mode', test: 'clients/programs.extended.test.ts' },
+  { ...GO_REDIS, covers: '`DBSize`, also in cluster mode', test: 'clients/programs.nightly.test.ts' },
   { ...GO_REDIS, ...LOGIN },
   { ...GO_REDIS, ...SENTINEL },
   { ...RUEIDIS, ...CACHING },

@@ -32,9 +32,9 @@ export const FIRST_PAGES = ['README.md', 'docs/start/tutorial.md'] as const;
 /** Commands that are skipped, each with a reason. The test fails if a pattern matches no documented command. */
 export const NOT_RUN: readonly (readonly [command: RegExp, why: string])[] = [
   [/^npm (test|run test:)/, 'this is one of its tests'],
-  [/ autoscale demo/, 'tests/process/autoscale/demo.extended.test.ts runs it'],
+  [/ autoscale demo/, 'tests/process/autoscale/demo.nightly.test.ts runs it'],
   [/^npm run pack/, 'tests/process/package/pack.gate.test.ts packs and installs the tarball'],
-  [/^npm install --global/, 'tests/process/package/pack.extended.test.ts runs it'],
+  [/^npm install --global/, 'tests/process/package/pack.nightly.test.ts runs it'],
   [/^(cp|systemctl|journalctl) /, 'needs systemd: tests/process/deployment/packaging.extended.test.ts checks the unit'],
   [/^docker /, 'needs Docker: tests/process/deployment/packaging.extended.test.ts runs what the Dockerfile runs'],
   [/^torc (inspect|fsck) \/var/, 'needs the directory of a stopped node: tests/process/cli/offline.extended.test.ts'],

@@ -9,7 +9,7 @@ import (
 	"github.com/redis/go-redis/v9"
 )
 
-// sentinelProbe is a client for clients.extended.test.ts.
+// sentinelProbe is a client for clients.nightly.test.ts.
 func sentinelProbe(ports []string) {
 	options := &redis.FailoverOptions{MasterName: "mymaster"}
 	for _, port := range ports {

@@ -1,4 +1,4 @@
-// A Lettuce client for `sentinel/clients.extended.test.ts`. Arguments: "plain" or "replicas", and the ports of the Sentinels.
+// A Lettuce client for `sentinel/clients.nightly.test.ts`. Arguments: "plain" or "replicas", and the ports of the Sentinels.
 import io.lettuce.core.ReadFrom;
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisException;

@@ -1,4 +1,4 @@
-// Lettuce 6.1 for `sentinel/clients.extended.test.ts`. For each port that it reads, it writes through that node.
+// Lettuce 6.1 for `sentinel/clients.nightly.test.ts`. For each port that it reads, it writes through that node.
 import io.lettuce.core.RedisClient;
 import io.lettuce.core.RedisException;
 import io.lettuce.core.RedisURI;

@@ -1,4 +1,4 @@
-// A client for `clients.extended.test.ts`. Arguments: "ioredis" or "node-redis", and the ports of the Sentinels.
+// A client for `clients.nightly.test.ts`. Arguments: "ioredis" or "node-redis", and the ports of the Sentinels.
 import { createInterface } from 'node:readline';
 import { Redis } from 'ioredis';
 import { createSentinel } from 'redis';

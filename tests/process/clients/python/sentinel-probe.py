@@ -1,4 +1,4 @@
-"""A redis-py client for `clients.extended.test.ts`. Arguments: the ports of the Sentinels."""
+"""A redis-py client for `clients.nightly.test.ts`. Arguments: the ports of the Sentinels."""
 import sys
 
 from redis import RedisError, Sentinel

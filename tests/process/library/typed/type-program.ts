@@ -1,4 +1,4 @@
-/** A program that `pack.extended.test.ts` compiles against the installed package, to check inference and wrong uses. */
+/** A program that `pack.nightly.test.ts` compiles against the installed package, to check inference and wrong uses. */
 
 /** The validators that the program imports, besides Zod, which the package itself needs. */
 export const VALIDATORS: readonly string[] = ['valibot@1.6.0', 'arktype@3.0.11'];
