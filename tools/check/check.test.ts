@@ -96,7 +96,7 @@ describe('selecting steps', () => {
       'packages/server/test/net/a.test.ts': 'quick:server processes',
       'packages/server/test/net/a.gate.test.ts': 'gate:server/net/a processes',
       'tests/simulated/hints/a.test.ts': 'quick:simulated background',
-      'tests/simulated/hints/a.extended.test.ts': 'extended:simulated/hints background',
+      'tests/simulated/hints/a.extended.test.ts': 'extended:simulated background',
       'tests/process/backup/a.test.ts': 'quick:process/backup processes',
       'tests/process/backup/s3/a.nightly.test.ts': 'nightly:process/backup/s3/a exclusive',
       'tests/process/http/a-page.test.ts': 'docs static',

@@ -24,14 +24,11 @@ const MINUTE_MS = 60_000;
 
 const NODE = 'node --conditions=torc-src';
 
-/** The steps that fail on a busy machine, because they allow no timeout, election or lag. */
+/** These fail on a busy machine, because they allow no timeout, election or lag. Nightly files always run alone. */
 const EXCLUSIVE_STEPS: ReadonlySet<string> = new Set([
-  'nightly:process/autoscale/demo',
-  'extended:process/backup/failures',
   'extended:process/cache/overfill',
   'extended:process/clients/rails',
   'extended:process/large-values/continuous-writes',
-  'nightly:process/sentinel/clients',
 ]);
 
 const VIRTUAL_TIME_PACKAGES: ReadonlySet<string> = new Set([
@@ -147,8 +144,8 @@ export function traitsOf(file: string): StepTraits {
     throw new Error(`${file} must be in tests/simulated or tests/process`);
   }
   if (isVirtual) {
-    const isShort = tier === 'quick' || tier === 'gate';
-    const group = folder === undefined ? feature : isShort ? folder : `${folder}/${feature}`;
+    // Each further process would compile the whole product again.
+    const group = folder === undefined ? feature : tier === 'nightly' ? `${folder}/${feature}` : folder;
     const budget = budgetOf(tier, 'simulated');
     return { name: `${tier}:${group}`, about: 'tests on virtual time', kind: 'background', tier, budget, needs: [] };
   }

@@ -1,4 +1,4 @@
-/** Tests `torc compact` on a standalone node. `ring-operations.extended.test.ts` tests it on a ring. */
+/** Tests `torc compact` on a standalone node. `ring-operations.nightly.test.ts` tests it on a ring. */
 import assert from 'node:assert/strict';
 import { randomBytes } from 'node:crypto';
 import { readdirSync, statSync } from 'node:fs';

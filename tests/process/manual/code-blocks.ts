@@ -20,13 +20,13 @@ export interface DocumentedCommand {
 
 /**
  * Pages whose code blocks are skipped. The API pages contain declarations, and the format and protocol pages contain
- * byte dumps. The checkpoint and upgrade pages are run by `tests/process/backup/checkpoints.extended.test.ts`, and
+ * byte dumps. The checkpoint and upgrade pages are run by `tests/process/backup/checkpoints.nightly.test.ts`, and
  * the backup page by `tests/process/backup/standalone.extended.test.ts`.
  */
 const NOT_HERE =
   /^docs\/(api|internals\/formats|internals\/protocols)\/|^docs\/operating\/(backup|checkpoints|upgrade)\.md$/;
 
-/** The pages that `documents.gate.test.ts` runs. `documents.extended.test.ts` runs all others. */
+/** The pages that `documents.gate.test.ts` runs. `documents.nightly.test.ts` runs all others. */
 export const FIRST_PAGES = ['README.md', 'docs/start/tutorial.md'] as const;
 
 /** Commands that are skipped, each with a reason. The test fails if a pattern matches no documented command. */
@@ -35,8 +35,8 @@ export const NOT_RUN: readonly (readonly [command: RegExp, why: string])[] = [
   [/ autoscale demo/, 'tests/process/autoscale/demo.nightly.test.ts runs it'],
   [/^npm run pack/, 'tests/process/package/pack.gate.test.ts packs and installs the tarball'],
   [/^npm install --global/, 'tests/process/package/pack.nightly.test.ts runs it'],
-  [/^(cp|systemctl|journalctl) /, 'needs systemd: tests/process/deployment/packaging.extended.test.ts checks the unit'],
-  [/^docker /, 'needs Docker: tests/process/deployment/packaging.extended.test.ts runs what the Dockerfile runs'],
+  [/^(cp|systemctl|journalctl) /, 'needs systemd: tests/process/deployment/packaging.nightly.test.ts checks the unit'],
+  [/^docker /, 'needs Docker: tests/process/deployment/packaging.nightly.test.ts runs what the Dockerfile runs'],
   [/^torc (inspect|fsck) \/var/, 'needs the directory of a stopped node: tests/process/cli/offline.extended.test.ts'],
 ];
 

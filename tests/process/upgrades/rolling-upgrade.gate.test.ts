@@ -1,4 +1,4 @@
-/** A rolling upgrade from the last release. After a release, its predecessor moves to `full-stop.extended.test.ts`. */
+/** A rolling upgrade from the last release. After a release, its predecessor moves to `full-stop.nightly.test.ts`. */
 import { FEW_PARTITIONS } from '@torc/testkit/processes/torc-ring';
 import { testRollingUpgrade } from './rolling-upgrade.ts';
 
