@@ -75,6 +75,10 @@ export class MemoryStore implements PageStore {
     return this.#pending.has(number) ? this.#pending.get(number)?.content() : this.pages.get(number);
   }
 
+  isChanged(_: CollectionId, number: number): boolean {
+    return this.#pending.has(number);
+  }
+
   edit(_: CollectionId, number: number, content: ByteRange): UncommittedPageDraft {
     assert.ok(this.#exists(number), `page ${number} is edited, but does not exist`);
     const draft = this.#pending.get(number) ?? new UncommittedPageDraft(this.#journal, content);

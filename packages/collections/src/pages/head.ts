@@ -169,7 +169,6 @@ export class CollectionHeadRecord {
   /** See `UncommittedPageDraft.splice`. */
   splice(offset: number, removedBytes: number, insertedBytes: number): number {
     this.edits += 1;
-    this.stopRememberingPages();
     return (this.#draft ??= this.store.editHead(this.#opened)).splice(offset, removedBytes, insertedBytes);
   }
 
@@ -216,7 +215,8 @@ export class CollectionHeadRecord {
     const page = this.identity === undefined ? undefined : this.store.read(this.identity, number);
     if (page === undefined) throw new DamagedCollectionError(`page ${number} is missing`);
     if (this.#readsBeforeRecent > 0) this.#readsBeforeRecent -= 1;
-    else if (this.#readsBeforeRecent === 0) (this.#recent ??= new RecentPages()).add(number, page);
+    else if (this.#readsBeforeRecent === 0 && !this.store.isChanged(this.identity as CollectionId, number))
+      (this.#recent ??= new RecentPages()).add(number, page);
     return page;
   }
 
@@ -227,12 +227,12 @@ export class CollectionHeadRecord {
   }
 
   editPage(number: number, content: ByteRange): UncommittedPageDraft {
-    this.stopRememberingPages();
+    this.#recent?.forget(number);
     return this.store.edit(this.identity as CollectionIdAndHashSeed, number, content);
   }
 
   freePage(number: number, sizeBytes: number): void {
-    this.stopRememberingPages();
+    this.#recent?.forget(number);
     this.store.free(this.identity as CollectionIdAndHashSeed, number, sizeBytes);
   }
 

@@ -51,6 +51,8 @@ export interface PageStore {
    * ends, or until the page is read again after a further change.
    */
   read(id: CollectionId, number: number): ByteRange | undefined;
+  /** Whether the page has a pending change. */
+  isChanged(id: CollectionId, number: number): boolean;
   /** Returns the page's draft. If it has none yet, the new draft starts from `content`, the result of `read`. */
   edit(id: CollectionId, number: number, content: ByteRange): UncommittedPageDraft;
   /** Adds a page, and returns its buffer, which the caller must fill at once. */

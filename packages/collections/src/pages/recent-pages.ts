@@ -1,5 +1,5 @@
 /**
- * The pages that an unchanged collection has read last. A command with many lookups, such as HMGET or SINTER, then asks
+ * The unchanged pages that a collection has read last. A command with many lookups, such as HMGET or HSET, then asks
  * its store for each page once. That also keeps it from counting as a long run only because it visits few pages often.
  */
 import type { ByteRange } from '@torc/base/byte-range';
@@ -23,5 +23,10 @@ export class RecentPages {
     const slot = number & (SLOTS - 1);
     this.#numbers[slot] = number;
     this.#pages[slot] = page;
+  }
+
+  forget(number: number): void {
+    const slot = number & (SLOTS - 1);
+    if (this.#numbers[slot] === number) this.#pages[slot] = undefined;
   }
 }

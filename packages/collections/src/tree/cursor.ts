@@ -13,7 +13,7 @@ import { insertEntry, replaceValue } from './insertion.ts';
 import { Node, keyPrefixOf } from './node.ts';
 import { removeNodeSlots } from './removal.ts';
 import type { Root } from './root.ts';
-import { searchLeafLinearly, searchInner, searchLeaf, findChildByRank } from './search.ts';
+import { searchLeafLinearly, searchInner, searchLeaf, findChildByRank, UnsortedLeafIndex } from './search.ts';
 
 /** A subtree that no longer belongs to its tree, and whose pages have not been freed yet. */
 export interface Subtree {
@@ -25,16 +25,21 @@ export interface Subtree {
 /** A path starts with room for this many nodes, because growing an array is slow. */
 const USUAL_PATH_LENGTH = 4;
 
+/** An index of an unsorted leaf costs about as much as this many linear searches, and gains nothing in a short leaf. */
+const FINDS_BEFORE_INDEX = 12;
+const MIN_INDEXED_SLOTS = 16;
+
 export class Cursor {
   readonly #root: Root;
   /** The nodes from the root to the leaf, which is at `#depth`. */
   readonly #path = new Array<Node>(USUAL_PATH_LENGTH);
   #depth = 0;
   #leaf: Node;
-  /** The offset of the current entry's body, or -1 if it has not been computed. */
-  #bodyAt = -1;
   #treeEdits = -1;
   #headEdits = -1;
+  /** The calls of `findUnsorted` since the tree's last edit, and the table that serves them once they are many. */
+  #unsortedFinds = 0;
+  #unsortedIndex: UnsortedLeafIndex | undefined;
 
   constructor(root: Root) {
     this.#root = root;
@@ -55,10 +60,13 @@ export class Cursor {
 
   /**
    * Like `find`, for a tree that lies in the head and is not sorted. `insert` will append an absent key. The first
-   * `skippedBytes` of the stored keys are ignored.
+   * `skippedBytes` of the stored keys are ignored; all calls must pass the same number.
    */
   findUnsorted(key: ByteSpan, skippedBytes = 0): boolean {
-    return searchLeafLinearly(this.#openRoot(), key, skippedBytes);
+    const leaf = this.#openRoot();
+    if ((this.#unsortedFinds += 1) <= FINDS_BEFORE_INDEX || leaf.slotCount < MIN_INDEXED_SLOTS)
+      return searchLeafLinearly(leaf, key, skippedBytes);
+    return (this.#unsortedIndex ??= new UnsortedLeafIndex(leaf, skippedBytes)).search(leaf, key);
   }
 
   /** Moves to the first entry whose key is at least `key`. If there is none, moves to the end and returns false. */
@@ -87,7 +95,6 @@ export class Cursor {
     assert(rank >= 0 && rank <= this.#root.count, 'a rank must lie within its tree');
     this.#current();
     this.#depth = 0;
-    this.#bodyAt = -1;
     let node = this.#path[0] as Node;
     let rest = rank;
     for (let isShared = true; node.level > 0;) {
@@ -103,19 +110,14 @@ export class Cursor {
   /** Moves to the next entry. After the last one, moves to the end and returns false. */
   next(): boolean {
     const leaf = this.#current();
-    if (leaf.index < leaf.slotCount) {
-      if (this.#bodyAt >= 0) this.#bodyAt += leaf.bodyBytes(leaf.index);
-      leaf.index += 1;
-    }
+    if (leaf.index < leaf.slotCount) leaf.index += 1;
     return leaf.index < leaf.slotCount || this.#enterNextLeaf();
   }
 
   /** Moves to the entry before the position. If there is none, stays and returns false. */
   previous(): boolean {
     if (this.#current().index === 0 && !this.#enterPreviousLeaf()) return false;
-    const leaf = this.#leaf;
-    leaf.index -= 1;
-    if (this.#bodyAt >= 0) this.#bodyAt -= leaf.bodyBytes(leaf.index);
+    this.#leaf.index -= 1;
     return true;
   }
 
@@ -132,12 +134,12 @@ export class Cursor {
 
   key(): ByteSpan {
     const leaf = this.#atEntry();
-    return keyOf(leaf, leaf.index, this.#bodyAt);
+    return keyOf(leaf, leaf.index, leaf.bodyAt(leaf.index));
   }
 
   value(): ByteSpan {
     const leaf = this.#atEntry();
-    return valueOf(leaf, leaf.index, this.#bodyAt);
+    return valueOf(leaf, leaf.index, leaf.bodyAt(leaf.index));
   }
 
   /**
@@ -154,7 +156,6 @@ export class Cursor {
       }
       sizeBytes += valueLength(leaf, leaf.index);
       leaf.index += 1;
-      this.#bodyAt = -1;
     }
     return sizeBytes >= minBytes;
   }
@@ -208,11 +209,16 @@ export class Cursor {
   }
 
   #openRoot(): Node {
-    this.#treeEdits = this.#root.edits;
-    this.#headEdits = this.#root.head.edits;
+    const { edits, head } = this.#root;
+    const node = this.#path[0] as Node;
+    if (this.#treeEdits !== edits) {
+      this.#treeEdits = edits;
+      this.#unsortedFinds = 0;
+      this.#unsortedIndex = undefined;
+    }
+    this.#headEdits = head.edits;
     this.#depth = 0;
-    this.#bodyAt = -1;
-    return (this.#leaf = (this.#path[0] as Node).openRoot());
+    return (this.#leaf = node.openRoot());
   }
 
   /** Extends the path by the child at the position of its last node. */
@@ -230,7 +236,6 @@ export class Cursor {
     if (at < 0) return false;
     (this.#path[at] as Node).index += 1;
     this.#depth = at;
-    this.#bodyAt = -1;
     do this.#descend().index = 0;
     while (this.#leaf.level > 0);
     return true;
@@ -244,7 +249,6 @@ export class Cursor {
     if (at < 0) return false;
     (this.#path[at] as Node).index -= 1;
     this.#depth = at;
-    this.#bodyAt = -1;
     for (let node = this.#descend(); ; node = this.#descend()) {
       node.index = node.level === 0 ? node.slotCount : node.slotCount - 1;
       if (node.level === 0) return true;
@@ -283,7 +287,6 @@ export class Cursor {
     if (this.#headEdits !== root.head.edits) {
       this.#headEdits = root.head.edits;
       (this.#path[0] as Node).openRoot();
-      this.#bodyAt = -1;
     }
     return this.#leaf;
   }
@@ -292,7 +295,6 @@ export class Cursor {
     const leaf = this.#current();
     if (leaf.index >= leaf.slotCount) this.#checkCounts(0);
     assert(leaf.index < leaf.slotCount, 'the cursor must be at an entry');
-    if (this.#bodyAt < 0) this.#bodyAt = leaf.bodyAt(leaf.index);
     return leaf;
   }
 }

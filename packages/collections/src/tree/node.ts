@@ -13,6 +13,7 @@
  */
 import type { ByteRange } from '@torc/base/byte-range';
 import { EMPTY_RANGE } from '@torc/base/byte-range';
+import { readU32BigEndian } from '@torc/base/bytes';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import type { UncommittedPageDraft } from '../pages/draft.ts';
 import { readPageNumber, writePageNumber } from '../pages/head.ts';
@@ -35,6 +36,7 @@ export interface ChildReference {
 
 /** Returns the first four bytes of a key as a big-endian number, padded with zeros. */
 export function keyPrefixOf({ bytes, start, end }: ByteSpan): number {
+  if (end - start >= 4) return readU32BigEndian(bytes, start);
   let prefix = 0;
   for (let at = start; at < start + 4; at += 1) prefix = (prefix << 8) | (at < end ? (bytes[at] as number) : 0);
   return prefix >>> 0;
@@ -67,6 +69,9 @@ export class Node {
   count = 0;
   /** The slot that a cursor's path goes through. */
   index = 0;
+  /** The last slot whose body was located, and the offset of that body. */
+  #locatedIndex = 0;
+  #locatedAt = 0;
   #content: ByteRange = EMPTY_RANGE;
   #draft: UncommittedPageDraft | undefined;
 
@@ -131,6 +136,8 @@ export class Node {
     this.level = head & 0xff;
     this.slotCount = head >>> 16;
     this.slotBytes = (head & 0xff) === 0 ? LEAF_SLOT_BYTES : INNER_SLOT_BYTES;
+    this.#locatedIndex = this.slotCount;
+    this.#locatedAt = end;
   }
 
   slotAt(index: number): number {
@@ -141,18 +148,36 @@ export class Node {
     return this.words.getUint16(this.slotAt(index) + 4, true);
   }
 
-  /** Returns the offset of a slot's body, by adding up lengths from the nearer end. `index` may be `slotCount`. */
+  /** Returns the offset of a slot's body. `index` may be `slotCount`. */
   bodyAt(index: number): number {
+    if (index !== this.#locatedIndex) this.#locate(index);
+    return this.#locatedAt;
+  }
+
+  /** Adds up lengths from the nearest known offset, so a whole binary search or walk passes each slot about once. */
+  #locate(index: number): void {
     const { words, slotBytes, slotCount } = this;
-    const slot = this.slotAt(index);
-    const slotsEnd = this.slotAt(slotCount);
-    let sum = 0;
-    if (2 * index <= slotCount) {
-      for (let at = this.slotAt(0); at < slot; at += slotBytes) sum += words.getUint16(at + 4, true);
-      return slotsEnd + sum;
+    let from = this.#locatedIndex;
+    let bodyAt = this.#locatedAt;
+    if (2 * index < from) {
+      from = 0;
+      bodyAt = this.slotAt(slotCount);
+    } else if (2 * index > from + slotCount) {
+      from = slotCount;
+      bodyAt = this.end;
     }
-    for (let at = slot; at < slotsEnd; at += slotBytes) sum += words.getUint16(at + 4, true);
-    return this.end - sum;
+    const slot = this.slotAt(index);
+    let at = this.slotAt(from);
+    for (; at < slot; at += slotBytes) bodyAt += words.getUint16(at + 4, true);
+    for (; at > slot; at -= slotBytes) bodyAt -= words.getUint16(at - slotBytes + 4, true);
+    this.#locatedIndex = index;
+    this.#locatedAt = bodyAt;
+  }
+
+  /** Moves to a slot whose body is known to begin at `bodyAt`. */
+  moveTo(index: number, bodyAt: number): void {
+    this.index = this.#locatedIndex = index;
+    this.#locatedAt = bodyAt;
   }
 
   span(start: number, end: number): ByteSpan {

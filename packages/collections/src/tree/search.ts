@@ -5,10 +5,14 @@
  * separator of `MAX_KEY_PREFIX_BYTES`, which may have been cut off: keys that begin with it may lie on both sides.
  */
 import { compareBytes, equalBytes } from '@torc/base/bytes';
+import { hash32 } from '@torc/base/hash';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import type { ByteSpan } from '../pages/span.ts';
-import { compareWithEntry, MAX_KEY_PREFIX_BYTES } from './entry.ts';
+import { compareWithEntry, inlineKeyLength, MAX_KEY_PREFIX_BYTES } from './entry.ts';
 import { INNER_SLOT_BYTES, LEAF_SLOT_BYTES, Node } from './node.ts';
+
+/** A node is smaller than 64 KiB, so the index of a slot fits into these bits. */
+const INDEX_BITS = 13;
 
 /** Finds the first entry whose key is at least `key`, and returns whether it is equal. `prefix` is `prefixOf(key)`. */
 export function searchLeaf(leaf: Node, key: ByteSpan, prefix: number): boolean {
@@ -48,13 +52,49 @@ export function searchLeafLinearly(leaf: Node, key: ByteSpan, skippedBytes: numb
       (keyBytes === skippedBytes || bytes[bodyAt + keyBytes - 1] === lastByte) &&
       equalBytes(key.bytes, key.start, key.end, bytes, bodyAt + skippedBytes, bodyAt + keyBytes)
     ) {
-      leaf.index = index;
+      leaf.moveTo(index, bodyAt);
       return true;
     }
     bodyAt += lengths & 0xffff;
   }
   leaf.index = slotCount;
   return false;
+}
+
+/** A hash table for many searches in one unchanged leaf. It gives the same results as `searchLeafLinearly`. */
+export class UnsortedLeafIndex {
+  /** Each cell is 0, or the offset of a body within the leaf, shifted by `INDEX_BITS`, plus the index of its slot. */
+  readonly #cells: number[];
+  readonly #skippedBytes: number;
+
+  constructor(leaf: Node, skippedBytes: number) {
+    const cells = new Array<number>(4 << (31 - Math.clz32(leaf.slotCount))).fill(0);
+    const mask = cells.length - 1;
+    for (let index = 0, bodyAt = leaf.slotAt(leaf.slotCount); index < leaf.slotCount; index += 1) {
+      // The hash needs no secret, because the size of a leaf bounds the cost of collisions.
+      let cell = hash32(leaf.bytes, bodyAt + skippedBytes, bodyAt + inlineKeyLength(leaf, index), 0) & mask;
+      while (cells[cell] !== 0) cell = (cell + 1) & mask;
+      cells[cell] = ((bodyAt - leaf.start) << INDEX_BITS) | index;
+      bodyAt += leaf.bodyBytes(index);
+    }
+    this.#cells = cells;
+    this.#skippedBytes = skippedBytes;
+  }
+
+  search(leaf: Node, { bytes, start, end }: ByteSpan): boolean {
+    const cells = this.#cells;
+    const mask = cells.length - 1;
+    for (let cell = hash32(bytes, start, end, 0) & mask; cells[cell] !== 0; cell = (cell + 1) & mask) {
+      const index = (cells[cell] as number) & ((1 << INDEX_BITS) - 1);
+      const bodyAt = leaf.start + ((cells[cell] as number) >> INDEX_BITS);
+      if (equalBytes(bytes, start, end, leaf.bytes, bodyAt + this.#skippedBytes, bodyAt + inlineKeyLength(leaf, index))) {
+        leaf.moveTo(index, bodyAt);
+        return true;
+      }
+    }
+    leaf.index = leaf.slotCount;
+    return false;
+  }
 }
 
 /** Finds the child in which `key` belongs. */

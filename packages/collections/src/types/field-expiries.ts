@@ -9,6 +9,7 @@
  */
 import { CompositeTreeKeyBuffer, readU48, writeU48 } from '../tree-key-buffer.ts';
 import { EMPTY_SPAN, type ByteSpan } from '../pages/span.ts';
+import type { Cursor } from '../tree/cursor.ts';
 import type { Tree } from '../tree/tree.ts';
 
 const BY_TIME = 0;
@@ -23,6 +24,8 @@ const FIELD_KEYS = new CompositeTreeKeyBuffer();
 /** All times are Unix times in ms. 0 stands for no expiry. */
 export class FieldExpiries {
   readonly #tree: Tree;
+  /** `get` leaves it at the field's entry, if there is one. */
+  #byField: Cursor | undefined;
 
   constructor(tree: Tree) {
     this.#tree = tree;
@@ -64,23 +67,25 @@ export class FieldExpiries {
   }
 
   get(field: ByteSpan): number {
-    const time = this.#tree.count === 0 ? undefined : this.#tree.get(fieldKey(field));
-    return time === undefined ? 0 : readTime(time, 0);
+    if (this.#tree.count === 0) return 0;
+    const cursor = (this.#byField ??= this.#tree.cursor());
+    return cursor.find(fieldKey(field)) ? readTime(cursor.value(), 0) : 0;
   }
 
-  /** `field` must not point into the collection. */
-  set(field: ByteSpan, expiresAtMs: number): void {
+  /** Returns the previous expiry. `field` must not point into the collection. */
+  set(field: ByteSpan, expiresAtMs: number): number {
     const tree = this.#tree;
     const oldMs = this.get(field);
-    if (oldMs === expiresAtMs) return;
-    if (oldMs !== 0) tree.delete(timeKey(oldMs, field));
-    if (expiresAtMs === 0) {
-      tree.delete(fieldKey(field));
-      return;
+    if (oldMs === expiresAtMs) return oldMs;
+    if (expiresAtMs === 0) (this.#byField as Cursor).remove();
+    else {
+      const key = timeKey(expiresAtMs, field);
+      if (oldMs === 0) tree.put(fieldKey(field), key.slice(1, TIME_KEY_BYTES));
+      else (this.#byField as Cursor).replace(key.slice(1, TIME_KEY_BYTES));
+      tree.put(key, EMPTY_SPAN);
     }
-    const key = timeKey(expiresAtMs, field);
-    tree.put(key, EMPTY_SPAN);
-    tree.put(fieldKey(field), key.slice(1, TIME_KEY_BYTES));
+    if (oldMs !== 0) tree.delete(timeKey(oldMs, field));
+    return oldMs;
   }
 
   #keyAt(rank: number): ByteSpan {

@@ -40,6 +40,8 @@ export class Hash {
   onProlonged: ((oldExpiresAtMs: number) => void) | undefined;
   readonly #expiries: FieldExpiries;
   #now: TimeOrClock;
+  /** No field expires before this time. Undefined until it is needed. */
+  #earliestMs: number | undefined;
 
   constructor(collection: Collection, now: TimeOrClock, recordExpiresAtMs = 0) {
     this.collection = collection;
@@ -109,11 +111,9 @@ export class Hash {
 
   /** Sets the expiry of a live field, below 2^48. 0 removes it. */
   setExpiry(field: ByteSpan, expiresAtMs: number): void {
-    if (this.onProlonged !== undefined) {
-      const oldMs = this.#expiries.get(field);
-      if (oldMs !== 0 && (expiresAtMs === 0 || expiresAtMs > oldMs)) this.onProlonged(oldMs);
-    }
-    this.#expiries.set(field, expiresAtMs);
+    const oldMs = this.#expiries.set(field, expiresAtMs);
+    if (oldMs !== 0 && (expiresAtMs === 0 || expiresAtMs > oldMs)) this.onProlonged?.(oldMs);
+    if (expiresAtMs !== 0 && this.#earliestMs !== undefined) this.#earliestMs = Math.min(this.#earliestMs, expiresAtMs);
   }
 
   /** Sets a value. A live field keeps its expiry. Returns whether the field was added. */
@@ -148,10 +148,16 @@ export class Hash {
   }
 
   #expiredCount(): number {
-    return this.#expiries.count === 0 ? 0 : this.#expiries.countUntil(this.nowMs);
+    return this.#mayHaveExpired() ? this.#expiries.countUntil(this.nowMs) : 0;
+  }
+
+  /** Usually false, which saves a lookup for each field. */
+  #mayHaveExpired(): boolean {
+    return this.#expiries.count > 0 && (this.#earliestMs ??= this.#expiries.earliestMs()) <= this.nowMs;
   }
 
   #isExpired(field: ByteSpan): boolean {
+    if (!this.#mayHaveExpired()) return false;
     const expiresAtMs = this.#expiries.get(field);
     return expiresAtMs !== 0 && expiresAtMs <= this.nowMs;
   }

@@ -244,6 +244,10 @@ export class WriteSet implements PageReader, PageEditor {
     this.#source.pages.missedPages(db, id, numbers);
   }
 
+  isPageChanged(id: CollectionId, number: number): boolean {
+    return this.#pages?.find(id, number) !== undefined;
+  }
+
   editPage(db: number, id: CollectionId, number: number, content: ByteRange): UncommittedPageDraft {
     const pending = this.#pages?.find(id, number)?.draft;
     if (pending !== undefined) return this.#withinLimits(pending);

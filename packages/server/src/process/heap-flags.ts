@@ -27,6 +27,9 @@ const YOUNG_GROWTH_FACTOR = 8;
 /** Maximum size of the objects that V8 relocates to defragment the heap, per full garbage collection. */
 const MAX_COMPACTED_MIB = 1;
 
+/** The number of full collections that an unused hidden class survives if compiled code refers to it. */
+const HIDDEN_CLASS_LIFETIME_COLLECTIONS = 1000;
+
 /** Keeps the young generation at its current size. Call this before loading modules, which would enlarge it. */
 export function stopYoungGenerationGrowth(): void {
   setFlagsFromString('--semi-space-growth-factor=1');
@@ -47,6 +50,9 @@ export function limitV8HeapGrowth(memoryBytes: number): void {
   // allocates all later objects from that place directly in the old generation. Decoded topologies are an example of
   // such objects.
   setFlagsFromString('--no-allocation-site-pretenuring');
+  // Objects such as write sets exist only during a command. By default V8 soon collects their hidden classes, and must
+  // then discard and recompile all code that uses them.
+  setFlagsFromString(`--retain-maps-for-n-gc=${HIDDEN_CLASS_LIFETIME_COLLECTIONS}`);
   keepCollectionsShort();
 }
 

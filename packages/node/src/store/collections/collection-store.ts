@@ -32,6 +32,7 @@ export interface PageReader {
 }
 
 export interface PageEditor {
+  isPageChanged(id: CollectionId, number: number): boolean;
   editPage(db: number, id: CollectionId, number: number, content: ByteRange): UncommittedPageDraft;
   createPage(db: number, id: CollectionId, number: number, sizeBytes: number): ByteRange;
   freePage(db: number, id: CollectionId, number: number, sizeBytes: number): void;
@@ -72,6 +73,10 @@ export class CollectionStore implements PageStore, OpenedCollectionRecord {
 
   missed(id: CollectionId, numbers: readonly number[]): void {
     this.#reader.missedPages?.(this.key.bucket, id, numbers);
+  }
+
+  isChanged(id: CollectionId, number: number): boolean {
+    return this.#editor?.isPageChanged(id, number) === true;
   }
 
   edit(id: CollectionId, number: number, content: ByteRange): UncommittedPageDraft {
