@@ -260,6 +260,21 @@ export function readU32BigEndian(bytes: Uint8Array, at: number): number {
   );
 }
 
+/** Writes the decimal digits of a safe integer >= 0, and returns the offset after the last one. */
+export function writeDigits(bytes: Uint8Array, start: number, value: number): number {
+  let end = start + 1;
+  for (let power = 10; power <= value; power *= 10) end += 1;
+  // Each part has at most nine digits, because 32-bit division is several times faster than that of doubles.
+  const high = Math.floor(value / 1e9) | 0;
+  let rest = (value - high * 1e9) | 0;
+  for (let at = end - 1; at >= start; at -= 1) {
+    const tenth = (rest / 10) | 0;
+    bytes[at] = 0x30 + rest - tenth * 10;
+    rest = at === end - 9 ? high : tenth;
+  }
+  return end;
+}
+
 /** Encodes ASCII text. The caller must not pass characters above 0x7f; client keys and values are already bytes. */
 export function asciiBytes(text: string): Uint8Array {
   const bytes = new Uint8Array(text.length);

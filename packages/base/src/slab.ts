@@ -14,7 +14,7 @@ const SLAB_BYTES = 8192;
  * The largest array, in bytes, that is allocated from the shared slab. Longer arrays get their own buffer, which limits
  * the space wasted at the end of a slab.
  */
-const MAX_SLAB_ARRAY_BYTES = 1024;
+export const MAX_SLAB_ARRAY_BYTES = 1024;
 
 let slab = new Uint8Array(SLAB_BYTES);
 let slabWords = dataViewOf(slab);

@@ -100,26 +100,37 @@ const halves = new Float64Array(2 * LANES);
 function hashLong(input: DataView, length: number): bigint {
   halves.set(INITIAL_HALVES);
   const stripes = Math.floor((length - 1) / STRIPE_BYTES);
-  for (let stripe = 0; stripe < stripes; stripe += 1) {
-    const inBlock = stripe % STRIPES_PER_BLOCK;
-    accumulate(input, stripe * STRIPE_BYTES, inBlock * 8);
-    if (inBlock === STRIPES_PER_BLOCK - 1) scramble();
+  for (let stripe = 0; stripe < stripes; stripe += STRIPES_PER_BLOCK) {
+    accumulate(input, stripe * STRIPE_BYTES, Math.min(stripes - stripe, STRIPES_PER_BLOCK), 0);
+    if (stripes - stripe >= STRIPES_PER_BLOCK) scramble();
   }
-  accumulate(input, length - STRIPE_BYTES, SECRET.byteLength - 71);
+  accumulate(input, length - STRIPE_BYTES, 1, SECRET.byteLength - 71);
   let sum = BigInt(length) * PRIME64_1;
   for (let lane = 0; lane < LANES; lane += 2) sum += foldedProduct(finalLane(lane), finalLane(lane + 1));
   return avalanche(sum);
 }
 
-/** Adds one stripe to the accumulators. Each word goes to the adjacent lane, and its keyed product to its own lane. */
-function accumulate(input: DataView, at: number, secretOffset: number): void {
+/**
+ * Adds stripes of one block to the accumulators. Each word goes to the adjacent lane, and its keyed product to its own
+ * lane. The high halves of the products are found once for their sum, in the way of `productHigh`.
+ */
+function accumulate(input: DataView, start: number, stripes: number, secretOffset: number): void {
   for (let half = 0; half < 2 * LANES; half += 2) {
-    const low = input.getUint32(at + 4 * half, true);
-    const high = input.getUint32(at + 4 * half + 4, true);
-    const keyedLow = (low ^ SECRET.getInt32(secretOffset + 4 * half, true)) >>> 0;
-    const keyedHigh = (high ^ SECRET.getInt32(secretOffset + 4 * half + 4, true)) >>> 0;
-    add(half ^ 2, low, high);
-    add(half, Math.imul(keyedLow, keyedHigh) >>> 0, productHigh(keyedLow, keyedHigh));
+    let [wordLows, wordHighs, products, productLows] = [0, 0, 0, 0];
+    for (let stripe = 0; stripe < stripes; stripe += 1) {
+      const at = (start + stripe * STRIPE_BYTES + 4 * half) | 0;
+      const keyAt = (secretOffset + stripe * 8 + 4 * half) | 0;
+      const low = input.getInt32(at, true);
+      const high = input.getInt32((at + 4) | 0, true);
+      const keyedLow = low ^ SECRET.getInt32(keyAt, true);
+      const keyedHigh = high ^ SECRET.getInt32((keyAt + 4) | 0, true);
+      wordLows += low >>> 0;
+      wordHighs = (wordHighs + high) | 0;
+      products += (keyedLow >>> 0) * (keyedHigh >>> 0);
+      productLows += Math.imul(keyedLow, keyedHigh) >>> 0;
+    }
+    add(half ^ 2, wordLows, wordHighs >>> 0);
+    add(half, productLows, Math.round((products - productLows) / TWO_32));
   }
 }
 

@@ -2,7 +2,15 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { copyBytes, copyBetweenDataViews, latin1Text, dataViewOf, matchesBytes, moveBytes } from '../src/bytes.ts';
+import {
+  copyBytes,
+  copyBetweenDataViews,
+  latin1Text,
+  dataViewOf,
+  matchesBytes,
+  moveBytes,
+  writeDigits,
+} from '../src/bytes.ts';
 
 const SIDE_BYTES = 70_000;
 
@@ -71,4 +79,17 @@ test('latin1Text decodes a range of any length as Buffer does', () => {
       );
     }
   }
+});
+
+test('writeDigits writes a safe integer as String does, and touches no other byte', async () => {
+  const nearPower = fc.tuple(fc.nat(15), fc.integer({ min: -1, max: 1 })).map(([power, step]) => 10 ** power + step);
+  const nearBillions = fc.tuple(fc.nat(9_007_198), fc.nat(1)).map(([high, step]) => (high + 1) * 1e9 - step);
+  await fc.assert(
+    fc.property(fc.oneof(fc.nat(), fc.maxSafeNat(), nearPower, nearBillions), (value) => {
+      const bytes = Buffer.alloc(20, '.');
+      assert.equal(writeDigits(bytes, 2, value), 2 + String(value).length);
+      assert.equal(bytes.toString(), `..${value}`.padEnd(20, '.'));
+    }),
+    { seed: 1, numRuns: 2000 },
+  );
 });

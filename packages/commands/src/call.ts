@@ -109,9 +109,6 @@ interface TransactionMode {
   readonly canCrossSlots: boolean;
 }
 
-/** Maximum number of characters in a safe integer, including its sign. */
-const MAX_DIGITS = 17;
-
 const NO_BYTES = new Uint8Array(0);
 
 const INT32 = { min: -(2 ** 31), max: 2 ** 31 - 1 };
@@ -251,9 +248,7 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
 
   /** Parses an argument as a safe integer: digits with an optional minus, no spaces and no leading zeros. */
   integer(arg: number): number | undefined {
-    const text = this.text(arg, MAX_DIGITS + 1);
-    if (!/^(0|-?[1-9][0-9]{0,15})$/.test(text)) return undefined;
-    const value = Number(text);
+    const value = Number(this.int64(arg));
     return Number.isSafeInteger(value) ? value : undefined;
   }
 

@@ -3,6 +3,7 @@
  * command's result depends on, so that the reply is held until that batch is committed.
  */
 import { PAGED_STRING, STRING } from '@torc/base/record/value-type';
+import { copyToSlab } from '@torc/base/slab';
 import { isFlushCutoffKey } from '@torc/node/store/flush-cutoffs';
 import { type ConditionalWrite, CONDITIONAL_WRITE_SKIP, CONDITIONAL_WRITE_APPLY } from '@torc/node/store/keyspace';
 import type { KeyReadResultView } from '@torc/node/store/views';
@@ -139,7 +140,7 @@ export function lastWriteStampOfKey(call: Call, arg: number): number {
 export function readStringCopy(call: Call, arg: number): Uint8Array | undefined {
   const { reads, view } = call;
   if (reads !== undefined) return reads.get(arg);
-  return readString(call, arg) ? view.bytes.slice(view.valueStart, view.valueEnd) : undefined;
+  return readString(call, arg) ? copyToSlab(view.bytes, view.valueStart, view.valueEnd) : undefined;
 }
 
 /** Like `readStringCopy`, and counts a hit or a miss for INFO. */

@@ -87,7 +87,9 @@ export class UnsortedLeafIndex {
     for (let cell = hash32(bytes, start, end, 0) & mask; cells[cell] !== 0; cell = (cell + 1) & mask) {
       const index = (cells[cell] as number) & ((1 << INDEX_BITS) - 1);
       const bodyAt = leaf.start + ((cells[cell] as number) >> INDEX_BITS);
-      if (equalBytes(bytes, start, end, leaf.bytes, bodyAt + this.#skippedBytes, bodyAt + inlineKeyLength(leaf, index))) {
+      if (
+        equalBytes(bytes, start, end, leaf.bytes, bodyAt + this.#skippedBytes, bodyAt + inlineKeyLength(leaf, index))
+      ) {
         leaf.moveTo(index, bodyAt);
         return true;
       }

@@ -148,16 +148,12 @@ export class Hash {
   }
 
   #expiredCount(): number {
-    return this.#mayHaveExpired() ? this.#expiries.countUntil(this.nowMs) : 0;
-  }
-
-  /** Usually false, which saves a lookup for each field. */
-  #mayHaveExpired(): boolean {
-    return this.#expiries.count > 0 && (this.#earliestMs ??= this.#expiries.earliestMs()) <= this.nowMs;
+    return this.#expiries.count === 0 ? 0 : this.#expiries.countUntil(this.nowMs);
   }
 
   #isExpired(field: ByteSpan): boolean {
-    if (!this.#mayHaveExpired()) return false;
+    // Usually no field has expired, which saves a lookup for each.
+    if (this.#expiries.count === 0 || (this.#earliestMs ??= this.#expiries.earliestMs()) > this.nowMs) return false;
     const expiresAtMs = this.#expiries.get(field);
     return expiresAtMs !== 0 && expiresAtMs <= this.nowMs;
   }

@@ -67,6 +67,35 @@ for (const [name, sizes, fieldCount] of [
   });
 }
 
+for (const [name, fieldCount] of [
+  ['in its head', 40],
+  ['in pages', 3000],
+] as const) {
+  test(`one command sees its own edits between runs of many lookups, with a hash ${name}`, () => {
+    const random = new SimRandom(1);
+    const store = new MemoryStore(DEFAULT_TREE_SIZE_LIMITS, EMPTY_HASH_TEMPLATE);
+    const model = new Map<string, string>();
+    const anyField = (): string => `f${random.below(fieldCount)}`;
+    for (let command = 0; command < 20; command += 1) {
+      store.run((collection) => {
+        const hash = new Hash(collection, 0);
+        for (let run = 0; run < 10; run += 1) {
+          for (let edits = 1 + random.below(fieldCount / 20); edits > 0; edits -= 1) {
+            const [field, value] = [anyField(), 'v'.repeat(random.below(6))];
+            if (value === '') assert.equal(hash.delete(span(field)), model.delete(field));
+            else assert.equal(hash.set(span(field), span(value)), model.size < model.set(field, value).size);
+          }
+          for (const field of Array.from({ length: 50 }, anyField)) {
+            const value = hash.get(span(field));
+            assert.equal(value && text(value), model.get(field));
+          }
+        }
+      });
+    }
+    store.check();
+  });
+}
+
 test('counting unexpired hash fields reads at most 3 pages, and expired ones are deleted in bounded batches', () => {
   const store = new MemoryStore(DEFAULT_TREE_SIZE_LIMITS, EMPTY_HASH_TEMPLATE);
   store.run((collection) => {

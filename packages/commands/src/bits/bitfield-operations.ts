@@ -6,7 +6,8 @@ import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
-import { bitAt, parseBitOffsetArg } from './bit-strings.ts';
+import { parseInt64 } from '../values/int64.ts';
+import { parseBitOffsetArg } from './bit-strings.ts';
 
 export type Overflow = 'wrap' | 'sat' | 'fail';
 
@@ -18,6 +19,9 @@ export interface BitfieldOperation {
   readonly value: bigint;
   readonly overflow: Overflow;
 }
+
+const LETTER_I = 0x69;
+const LETTER_U = 0x75;
 
 const BAD_TYPE = 'ERR Invalid bitfield type. Use something like i16 u8. Note that u64 is not supported but i64 is.';
 const BAD_OFFSET = 'ERR bit offset is not an integer or out of range';
@@ -53,9 +57,12 @@ function parseOperation(call: Call, at: number, left: number, overflow: Overflow
   else if (call.isWord(at, 'set') && left >= 3) kind = 'set';
   else if (call.isWord(at, 'incrby') && left >= 3) kind = 'incrby';
   else return SYNTAX_ERROR;
-  const type = /^([iu])([1-9][0-9]?)$/.exec(call.text(at + 1));
-  const signed = type?.[1] === 'i';
-  const width = Number(type?.[2] ?? 0);
+  const { bytes, starts, ends } = call.args;
+  const letter = bytes[starts[at + 1] as number];
+  const signed = letter === LETTER_I;
+  const digits =
+    signed || letter === LETTER_U ? parseInt64(bytes, (starts[at + 1] as number) + 1, ends[at + 1] as number) : 0;
+  const width = Number(digits ?? 0);
   if (width < 1 || width > (signed ? 64 : 63)) return BAD_TYPE;
   const offset = parseBitOffsetArg(call, at + 2, width);
   if (offset === undefined) return BAD_OFFSET;
@@ -94,7 +101,7 @@ export function* applyOperations(
     if (after === undefined) reply.null();
     else reply.int64(step.kind === 'incrby' ? after : before);
     if (after !== undefined && after !== before) {
-      writeField(bytes, -start, step, after);
+      writeField(bytes, -start, step, before, after);
       if (value instanceof PagedString) value.write(start, ByteSpan.of(bytes));
       isChanged = true;
     }
@@ -135,17 +142,22 @@ function wantedValue(before: bigint, { kind, signed, value }: BitfieldOperation)
 /** Here and below, byte n of the string is `bytes[start + n]`. `start` is negative if `bytes` lacks the first bytes. */
 function readField(bytes: Uint8Array, start: number, { signed, width, offset }: BitfieldOperation): bigint {
   let value = 0n;
-  for (let i = 0; i < width; i += 1) value = (value << 1n) | BigInt(bitAt(bytes, start, bytes.length, offset + i));
-  return signed ? BigInt.asIntN(width, value) : value;
+  for (let bit = offset - (offset % 8); bit < offset + width; bit += 8)
+    value = (value << 8n) | BigInt(bytes[start + bit / 8] ?? 0);
+  value >>= BigInt(bitsAfter(offset + width));
+  return signed ? BigInt.asIntN(width, value) : BigInt.asUintN(width, value);
 }
 
-function writeField(bytes: Uint8Array, start: number, { width, offset }: BitfieldOperation, value: bigint): void {
-  for (let i = 0; i < width; i += 1) {
-    const bit = Number((value >> BigInt(width - 1 - i)) & 1n);
-    const at = start + Math.floor((offset + i) / 8);
-    const mask = 0x80 >>> ((offset + i) % 8);
-    bytes[at] = bit === 1 ? (bytes[at] as number) | mask : (bytes[at] as number) & ~mask;
-  }
+function writeField(bytes: Uint8Array, start: number, step: BitfieldOperation, before: bigint, after: bigint): void {
+  const end = step.offset + step.width;
+  let flipped = BigInt.asUintN(step.width, before ^ after) << BigInt(bitsAfter(end));
+  for (let at = start + Math.ceil(end / 8) - 1; flipped !== 0n; at -= 1, flipped >>= 8n)
+    (bytes[at] as number) ^= Number(flipped & 0xffn);
+}
+
+/** The number of bits from an offset to the next whole byte. */
+function bitsAfter(offset: number): number {
+  return -offset & 7;
 }
 
 /** Applies the overflow mode. Returns `undefined` if the step fails. */

@@ -1,5 +1,6 @@
 /** BITOP AND|OR|XOR|NOT destination key [key …]. */
 import { dataViewOf } from '@torc/base/bytes';
+import { copyToSlab } from '@torc/base/slab';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { deleteKey, lookUpStringOrHead, writeKey } from '../key-access.ts';
@@ -74,7 +75,7 @@ function* copySource(call: Call, arg: number): TimeSlicedSteps<Uint8Array> {
   const { view } = call;
   if (!lookUpStringOrHead(call, arg)) return NOTHING;
   if (isPagedString(view)) return yield* readPagedStringInSteps(openPagedString(call, arg, call.db));
-  return new Uint8Array(view.bytes.subarray(view.valueStart, view.valueEnd));
+  return copyToSlab(view.bytes, view.valueStart, view.valueEnd);
 }
 
 /** Changes `into`, as far as both values reach. */

@@ -1,7 +1,11 @@
 /** Supports replies whose length is known only after their elements have been written. */
+import { assert } from '@torc/base/assert';
+import { copyBytes } from '@torc/base/bytes';
 import type { Call } from '../call.ts';
 
-/** Moves the bytes that `writeHeader` appends to the offset `at`. Default: the front of the command's reply. */
+const HEADER = new Uint8Array(256);
+
+/** Moves the few bytes that `writeHeader` appends to the offset `at`. Default: the front of the command's reply. */
 export function prependReplyHeader(
   { reply, replyBegin }: Call,
   writeHeader: () => void,
@@ -9,7 +13,9 @@ export function prependReplyHeader(
 ): void {
   const bodyEnd = reply.end;
   writeHeader();
-  const header = reply.bytes.slice(bodyEnd, reply.end);
-  reply.bytes.copyWithin(at + header.length, at, bodyEnd);
-  reply.bytes.set(header, at);
+  const { bytes, end } = reply;
+  assert(end - bodyEnd <= HEADER.length, 'a prepended header must be short');
+  copyBytes(bytes, bodyEnd, end, HEADER, 0);
+  bytes.copyWithin(at + end - bodyEnd, at, bodyEnd);
+  copyBytes(HEADER, 0, end - bodyEnd, bytes, at);
 }

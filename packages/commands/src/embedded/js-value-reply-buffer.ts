@@ -5,6 +5,7 @@
  */
 import { assert } from '@torc/base/assert';
 import type { ByteRange } from '@torc/base/byte-range';
+import { MAX_SLAB_ARRAY_BYTES } from '@torc/base/slab';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { MAX_REPLY_BYTES, ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { DEFAULT_REPLY_LIMITS, ReplyDecoder, type ReplyLimits } from '@torc/wire/resp/reply-decoder';
@@ -35,12 +36,9 @@ export class JsValueReplyBuffer extends ReplyBuffer {
     this.#add(text);
   }
 
-  /**
-   * Adds a bulk string to the reply. If the range covers all of `bytes`, the array is used without copying, because the
-   * command has already copied it out of the storage engine.
-   */
+  /** A whole array is the command's own copy, so it is used as it is, unless it may lie in a slab. */
   override bulk(bytes: Uint8Array, start: number, end: number): void {
-    this.#add(start === 0 && end === bytes.length ? bytes : bytes.slice(start, end));
+    this.#add(end - start === bytes.length && end > MAX_SLAB_ARRAY_BYTES ? bytes : bytes.slice(start, end));
   }
 
   override array(count: number): void {

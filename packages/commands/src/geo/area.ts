@@ -39,6 +39,8 @@ export function distanceMetres(from: Position, to: Position): number {
 /** Returns a position's distance from the centre, or `undefined` if it lies outside the area. */
 export function distanceIfInsideArea({ centre, outline }: SearchArea, position: Position): number | undefined {
   if ('radiusM' in outline) {
+    // This needs no trigonometry. The margin leaves every close case to the exact formula.
+    if (meridianDistanceM(centre, position) > outline.radiusM + 1) return undefined;
     const distance = distanceMetres(centre, position);
     return distance > outline.radiusM ? undefined : distance;
   }

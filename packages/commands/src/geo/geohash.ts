@@ -85,8 +85,7 @@ export function geohashText(position: Position): string {
   const { column, row } = geohashCellAt(position, FINEST_GEOHASH_LEVEL, 90);
   const number = numberOf({ level: FINEST_GEOHASH_LEVEL, column: column % 2 ** FINEST_GEOHASH_LEVEL, row });
   let text = '';
-  for (let shift = 2 * FINEST_GEOHASH_LEVEL - 5; shift > 0; shift -= 5)
-    text += BASE_32[Math.floor(number / 2 ** shift) % 32];
+  for (let unit = 2 ** (2 * FINEST_GEOHASH_LEVEL - 5); unit > 1; unit /= 32) text += BASE_32[(number / unit) & 31];
   return `${text}0`;
 }
 

@@ -57,7 +57,7 @@ function* selectMatches({ node }: Call, set: SortedSet | undefined, query: Searc
     sizeBytes += match.member.length;
     requireResultWithinMemoryLimit(node.limits, held.length + 1, sizeBytes);
     // A span into a page would keep the whole page in memory.
-    held.push({ ...match, member: match.member.copy() });
+    held.push({ member: match.member.copy(), score: match.score, distanceM: match.distanceM });
     if (held.length < 2 * count + SPARE_MATCHES) continue;
     held = (yield* mergeSortInSteps(held, compare)).slice(0, count);
     sizeBytes = held.reduce((sum, { member }) => sum + member.length, 0);

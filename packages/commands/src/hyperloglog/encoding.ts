@@ -8,9 +8,16 @@
  *               01nnnnnn nnnnnnnn  n + 1 zeros
  *               1vvvvvnn           n + 1 times the value v + 1
  */
-import { asciiBytes, equalBytes, dataViewOf } from '@torc/base/bytes';
+import { asciiBytes, copyBytes, equalBytes, dataViewOf } from '@torc/base/bytes';
+import { allocateSlabBytes } from '@torc/base/slab';
 import { CommandAborted } from '../errors.ts';
-import { Histogram, REGISTER_COUNT, DISTINCT_VALUES_PER_REGISTER } from './registers.ts';
+import {
+  Histogram,
+  REGISTER_COUNT,
+  DISTINCT_VALUES_PER_REGISTER,
+  nextNonZeroWord,
+  wordsOfRegisters,
+} from './registers.ts';
 
 const MAGIC = asciiBytes('HYLL');
 const ENCODING_AT = 4;
@@ -30,6 +37,9 @@ const MAX_REPEATS = 4;
 const MAX_SPARSE_VALUE = 32;
 /** The default of Redis's setting `hll-sparse-max-bytes`. */
 const MAX_SPARSE_BYTES = 3000;
+
+/** A register in the middle of a long run of zeros adds its own byte and a second run. */
+const MAX_GROWTH_BYTES = 3;
 
 const SPARSE_VALUE = withHeader(SPARSE, MAX_SPARSE_BYTES + 2);
 
@@ -99,18 +109,71 @@ function fourRegisters(words: DataView, at: number): number {
 function forEachSparseRegister(value: Uint8Array, visit: (index: number, register: number) => unknown): void {
   let index = 0;
   let at = HEADER_BYTES;
-  while (at < value.length && index < REGISTER_COUNT) {
-    const byte = value[at++] as number;
-    if (byte < LONG_ZEROS) index += byte + 1;
-    else if (byte < VALUES) index += (((byte - LONG_ZEROS) << 8) | (value[at++] ?? 0)) + 1;
-    else {
-      const end = index + (byte % MAX_REPEATS) + 1;
-      for (; index < end; index += 1) visit(index, ((byte - VALUES) >>> 2) + 1);
-    }
+  for (; at < value.length && index < REGISTER_COUNT; at += runBytesAt(value, at)) {
+    const [register, end] = [runValueAt(value, at), index + runLengthAt(value, at)];
+    if (register === 0) index = end;
+    for (; index < end; index += 1) visit(index, register);
   }
   if (index !== REGISTER_COUNT || at !== value.length) {
     throw new CommandAborted('INVALIDOBJ Corrupted HLL object detected');
   }
+}
+
+/**
+ * Raises one register of a sparse value without decoding the others. Returns `value` itself if the register is high
+ * enough. Returns `undefined` if the value is damaged, or if the change may affect other runs or the encoding.
+ */
+export function withSparseRegisterRaised(value: Uint8Array, index: number, register: number): Uint8Array | undefined {
+  let [runAt, runStart, before] = [HEADER_BYTES, 0, 0];
+  while (runAt < value.length && runStart + runLengthAt(value, runAt) <= index) {
+    before = runValueAt(value, runAt);
+    runStart += runLengthAt(value, runAt);
+    runAt += runBytesAt(value, runAt);
+  }
+  let [at, end] = [runAt, runStart];
+  for (; at < value.length; at += runBytesAt(value, at)) end += runLengthAt(value, at);
+  if (end !== REGISTER_COUNT || at !== value.length) return undefined;
+  const old = runValueAt(value, runAt);
+  if (old >= register) return value;
+  const [length, restAt] = [runLengthAt(value, runAt), runAt + runBytesAt(value, runAt)];
+  const [left, right] = [index - runStart, runStart + length - index - 1];
+  const after = restAt < value.length ? runValueAt(value, restAt) : 0;
+  const mayJoin = (left === 0 && before === register) || (right === 0 && after === register);
+  const maySplit = old > 0 && (length > 1 || before === old || after === old);
+  if (mayJoin || maySplit || register > MAX_SPARSE_VALUE || value.length + MAX_GROWTH_BYTES > MAX_SPARSE_BYTES)
+    return undefined;
+  const changed = allocateSlabBytes(value.length + MAX_GROWTH_BYTES);
+  copyBytes(value, 0, runAt, changed, 0);
+  at = writeRun(changed, writeRun(changed, writeRun(changed, runAt, 0, left), register, 1), 0, right);
+  copyBytes(value, restAt, value.length, changed, at);
+  (changed[HEADER_BYTES - 1] as number) |= OUTDATED;
+  return changed.subarray(0, at + value.length - restAt);
+}
+
+function runBytesAt(value: Uint8Array, at: number): number {
+  return ((value[at] as number) & (VALUES | LONG_ZEROS)) === LONG_ZEROS ? 2 : 1;
+}
+
+function runLengthAt(value: Uint8Array, at: number): number {
+  const byte = value[at] as number;
+  if (byte >= VALUES) return (byte % MAX_REPEATS) + 1;
+  return (byte < LONG_ZEROS ? byte : ((byte - LONG_ZEROS) << 8) | (value[at + 1] ?? 0)) + 1;
+}
+
+function runValueAt(value: Uint8Array, at: number): number {
+  const byte = value[at] as number;
+  return byte < VALUES ? 0 : ((byte - VALUES) >>> 2) + 1;
+}
+
+/** Returns the offset after the run. An empty run takes no space. */
+function writeRun(value: Uint8Array, at: number, register: number, length: number): number {
+  if (length === 0) return at;
+  const isLong = register === 0 && length > MAX_SHORT_ZEROS;
+  if (isLong) value[at + 1] = length - 1;
+  value[at] = isLong
+    ? LONG_ZEROS | ((length - 1) >>> 8)
+    : (register === 0 ? 0 : VALUES | ((register - 1) << 2)) | (length - 1);
+  return at + (isLong ? 2 : 1);
 }
 
 /** Returns whether the register was lower. An index beyond the last register changes nothing. */
@@ -137,22 +200,17 @@ export function encodeRegisters(registers: Uint8Array, maySparse: boolean): Uint
 
 function encodeSparse(registers: Uint8Array): Uint8Array | undefined {
   const value = SPARSE_VALUE;
-  const words = dataViewOf(registers);
+  const words = wordsOfRegisters(registers);
   let at = HEADER_BYTES;
   for (let index = 0; index < REGISTER_COUNT;) {
     const register = registers[index] as number;
     const limit = register === 0 ? REGISTER_COUNT : Math.min(REGISTER_COUNT, index + MAX_REPEATS);
     const first = index;
-    if (register === 0)
-      while (index + 8 <= limit && (words.getInt32(index) | words.getInt32(index + 4)) === 0) index += 8;
-    while (index < limit && registers[index] === register) index += 1;
-    const repeats = index - first - 1;
-    if (register > 0) value[at++] = VALUES | ((register - 1) << 2) | repeats;
-    else if (repeats < MAX_SHORT_ZEROS) value[at++] = repeats;
-    else {
-      value[at++] = LONG_ZEROS | (repeats >>> 8);
-      value[at++] = repeats & 0xff;
+    while (index < limit && registers[index] === register) {
+      index += 1;
+      if (register === 0 && index % 4 === 0) index = 4 * nextNonZeroWord(words, index >>> 2);
     }
+    at = writeRun(value, at, register, index - first);
     if (register > MAX_SPARSE_VALUE || at > MAX_SPARSE_BYTES) return undefined;
   }
   return value.subarray(0, at);

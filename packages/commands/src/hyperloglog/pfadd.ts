@@ -19,6 +19,7 @@ import {
   raiseRegisterIfLower,
   requireHyperLogLog,
   setDenseRegister,
+  withSparseRegisterRaised,
 } from './encoding.ts';
 import {
   estimateCardinality,
@@ -30,6 +31,9 @@ import {
 
 /** All commands share these decoded registers, so none may keep them across a yield. */
 const REGISTERS = new Uint8Array(REGISTER_COUNT);
+
+/** With more elements, decoding all registers once is cheaper than a pass over the runs for each. */
+const MAX_SPLICED_ELEMENTS = 4;
 
 /** Returns the value that was just read, without copying it. It is valid until the next read. */
 function viewedValue({ view }: Call): Uint8Array {
@@ -98,6 +102,11 @@ function addToSparse(
   observations: Observations,
   stored: Uint8Array | undefined,
 ): Uint8Array | undefined {
+  if (stored !== undefined && args.count <= 2 + MAX_SPLICED_ELEMENTS) {
+    let value: Uint8Array | undefined = stored;
+    observations((index, register) => (value &&= withSparseRegisterRaised(value, index, register)));
+    if (value !== undefined) return value === stored ? undefined : value;
+  }
   REGISTERS.fill(0);
   if (stored !== undefined && args.count > 2) mergeRegisters(REGISTERS, stored);
   let isChanged = stored === undefined;

@@ -3,7 +3,6 @@
  * has seen in the rest of a hash, plus one. The estimator is that of Otmar Ertl, "New cardinality estimation
  * algorithms for HyperLogLog sketches" (2017).
  */
-import { dataViewOf } from '@torc/base/bytes';
 import { murmurHash64A } from './murmur.ts';
 
 const INDEX_BITS = 14;
@@ -29,6 +28,23 @@ function trailingZeros(word: number): number {
   return 31 - Math.clz32(word & -word);
 }
 
+/** Returns a view with four registers in each element, whose order depends on the machine. */
+export function wordsOfRegisters({ buffer, byteOffset }: Uint8Array): Int32Array {
+  return new Int32Array(buffer, byteOffset, REGISTER_COUNT / 4);
+}
+
+/** Returns the first index from `from` on whose element is not zero, or the length. */
+export function nextNonZeroWord(words: Int32Array, from: number): number {
+  let at = from;
+  for (const last = words.length - 4; at <= last; at += 4) {
+    const any =
+      (words[at] as number) | (words[at + 1] as number) | (words[at + 2] as number) | (words[at + 3] as number);
+    if (any !== 0) break;
+  }
+  while (at < words.length && words[at] === 0) at += 1;
+  return at;
+}
+
 /** Counts the registers with each value above zero. All instances share their counters, so use one at a time. */
 export class Histogram {
   /** Neighbouring registers have counters of their own, because equal ones would wait for each other's increments. */
@@ -39,11 +55,9 @@ export class Histogram {
   }
 
   static of(registers: Uint8Array): Histogram {
-    const [histogram, words] = [new Histogram(), dataViewOf(registers)];
-    for (let index = 0; index < REGISTER_COUNT; index += 4) {
-      const four = words.getInt32(index, true);
-      if (four !== 0) histogram.addFour(four);
-    }
+    const [histogram, words] = [new Histogram(), wordsOfRegisters(registers)];
+    for (let at = nextNonZeroWord(words, 0); at < words.length; at = nextNonZeroWord(words, at + 1))
+      histogram.addFour(words[at] as number);
     return histogram;
   }
 

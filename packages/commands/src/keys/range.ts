@@ -96,7 +96,7 @@ function keyArg({ args, node }: Call, arg: number, skipped: number): Uint8Array 
   const [start, end] = [(args.starts[arg] as number) + skipped, args.ends[arg] as number];
   if (end - start > node.limits.keyBytes)
     throw new Refusal('key-too-long', `a prefix or bound is longer than a key may be: ${node.limits.keyBytes} bytes`);
-  return Uint8Array.from(args.bytes.subarray(start, end));
+  return args.bytes.slice(start, end);
 }
 
 function rangeOf(prefix: Uint8Array, min: Bound | undefined, max: Bound | undefined, isReverse: boolean): NameRange {

@@ -2,6 +2,7 @@
 import { ByteRange } from '@torc/base/byte-range';
 import { ringPositionOf, slotOf } from '@torc/base/position';
 import { type HeadType, PAGED_STRING } from '@torc/base/record/value-type';
+import { copyToSlab } from '@torc/base/slab';
 import type { Collection } from '@torc/collections/collection';
 import { reassignPagesToKey, copyPages } from '@torc/collections/copy';
 import { PagedString } from '@torc/collections/types/paged-string';
@@ -147,7 +148,7 @@ function* copyKey(call: Call, from: Place, to: Place, removes: boolean): TimeSli
   // As in Redis, the destination counts as a new key even if it replaces a value.
   const isNew = isNewKeyEventEnabled(call) && readKey(call, to.arg, to.db);
   const source = openCollectionOfAnyType(call, from.arg, from.db);
-  const value = view.bytes.slice(view.valueStart, view.valueEnd);
+  const value = copyToSlab(view.bytes, view.valueStart, view.valueEnd);
   const { expiresAtMs, type } = view;
   if (isNew) notifyKeyspaceEvent(call, 'new', to.arg, to.db);
   if (source !== undefined && type === PAGED_STRING && call.node.keepsSiblings(to.db)) {

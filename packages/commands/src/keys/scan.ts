@@ -2,6 +2,7 @@
 import { assert } from '@torc/base/assert';
 import { Glob } from '@torc/base/glob';
 import { COLLECTION_PAGE_VALUE_TYPE, TYPE_NAMES, type ValueType } from '@torc/base/record/value-type';
+import { copyToSlab } from '@torc/base/slab';
 import type { KeyVisitor, KeyWalkOptions, NextScanPageStart } from '@torc/node/store/key-walk';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { KeyFilter } from '../acl/rights.ts';
@@ -237,7 +238,7 @@ class LocalRead {
   readonly visit: KeyVisitor = ({ bytes, start, end }, type) => {
     this.examined += 1;
     if ((this.#asked.type ?? type) !== type || !isWanted(this.#asked, bytes, start, end)) return false;
-    this.keys.push(bytes.slice(start, end));
+    this.keys.push(copyToSlab(bytes, start, end));
     return (this.#bytes += end - start) >= MAX_READ_BYTES;
   };
 }
@@ -286,6 +287,8 @@ export function valueTypeArg(call: Call, arg: number): ValueType | undefined {
 
 /** As in Redis, any 64-bit number is accepted. */
 export function parseCursorArg(call: Call, arg: number): number | undefined {
+  const usual = call.int64(arg);
+  if (typeof usual === 'number' && usual >= 0) return usual;
   const text = call.text(arg);
   if (!/^[+-]?\d{1,20}$/.test(text)) return undefined;
   const cursor = BigInt(text.replace('+', ''));

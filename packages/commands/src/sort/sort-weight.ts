@@ -10,6 +10,8 @@ const HEXADECIMAL = /^[+-]?0x/i;
 
 /** Returns `undefined` if the text is not a number, or is out of range. Empty text is 0. */
 export function parseSortWeight(text: string): number | undefined {
+  const usual = Number(text);
+  if ((usual | 0) === usual && String(usual) === text) return usual;
   const nul = text.indexOf('\0');
   const whole = nul < 0 ? text : text.slice(0, nul);
   if (whole === '') return 0;

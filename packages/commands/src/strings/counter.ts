@@ -2,7 +2,7 @@
  * INCR and its variants: exact 64-bit addition. The hot path allocates only a closure: digits are parsed from the
  * stored bytes and written into a shared buffer, which the write copies.
  */
-import { asciiBytes } from '@torc/base/bytes';
+import { asciiBytes, writeDigits, writeLatin1 } from '@torc/base/bytes';
 import { NOT_AN_INTEGER, NOT_A_FLOAT } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CONDITIONAL_WRITE_SKIP, requireStringType, updateKey, CONDITIONAL_WRITE_APPLY } from '../key-access.ts';
@@ -82,20 +82,7 @@ function addToCounter(call: Call, by: Int64): void {
 
 /** Writes the digits to the start of `DIGITS`, and returns their number. */
 function writeDecimal(value: Int64): number {
-  if (typeof value === 'bigint' || value < 0) {
-    const text = value.toString();
-    for (let i = 0; i < text.length; i += 1) DIGITS[i] = text.charCodeAt(i);
-    return text.length;
-  }
-  let digits = 1;
-  for (let power = 10; power <= value; power *= 10) digits += 1;
-  let rest = value;
-  for (let at = digits - 1; at >= 0; at -= 1) {
-    const tenth = Math.floor(rest / 10);
-    DIGITS[at] = 0x30 + (rest - tenth * 10);
-    rest = tenth;
-  }
-  return digits;
+  return typeof value === 'bigint' || value < 0 ? writeLatin1(DIGITS, 0, String(value)) : writeDigits(DIGITS, 0, value);
 }
 
 export const COUNTER_COMMANDS: readonly CommandTableRow[] = [

@@ -1,5 +1,6 @@
 /** GET and the other commands that return whole values, their length or their digest. */
 import { STRING, visibleTypeOf } from '@torc/base/record/value-type';
+import { copyToSlab } from '@torc/base/slab';
 import { MAX_REPLY_BYTES } from '@torc/wire/resp/reply-buffer';
 import { SYNTAX_ERROR } from '../args.ts';
 import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
@@ -61,7 +62,7 @@ const getdel: CommandTableRow = {
     updateKey(call, 1, (current, next) => {
       requireWholeString(call, 1);
       if (!current.live) return CONDITIONAL_WRITE_SKIP;
-      old = current.bytes.slice(current.valueStart, current.valueEnd);
+      old = copyToSlab(current.bytes, current.valueStart, current.valueEnd);
       next.deletion();
       return CONDITIONAL_WRITE_APPLY;
     });

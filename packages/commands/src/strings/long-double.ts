@@ -20,6 +20,8 @@ export const MAX_LONG_DOUBLE_CHARS: number = 5 * 1024 - 1;
 
 const ZERO: LongDouble = { mantissa: 0n, exponent: 0 };
 
+const DECIMAL_SCALE: bigint = 10n ** 17n;
+
 const DECIMAL = /^[+-]?(\d+\.?\d*|\.\d+)(e[+-]?\d+)?$/i;
 const HEXADECIMAL = /^([+-]?)0x([0-9a-f]*)\.?([0-9a-f]*)(?:p([+-]?\d+))?$/i;
 
@@ -69,10 +71,11 @@ export function addLongDouble(a: LongDouble, b: LongDouble): LongDouble | undefi
 
 /** Formats with at most 17 decimal places, rounded to nearest with ties to even, without trailing zeros or `-0`. */
 export function longDoubleText({ mantissa, exponent }: LongDouble): string {
-  const scale = 10n ** 17n;
   const magnitude = mantissa < 0n ? -mantissa : mantissa;
   const scaled =
-    exponent >= 0 ? (magnitude << BigInt(exponent)) * scale : quotient(magnitude * scale, 1n << BigInt(-exponent));
+    exponent >= 0
+      ? (magnitude << BigInt(exponent)) * DECIMAL_SCALE
+      : quotient(magnitude * DECIMAL_SCALE, 1n << BigInt(-exponent));
   const digits = scaled.toString().padStart(18, '0');
   const text = `${digits.slice(0, -17)}.${digits.slice(-17)}`.replace(/\.?0+$/, '');
   return mantissa < 0n && scaled !== 0n ? `-${text}` : text;
@@ -114,6 +117,9 @@ function inRange(value: LongDouble): LongDouble | undefined {
 }
 
 function bitsOf(value: bigint): number {
-  const hex = (value < 0n ? -value : value).toString(16);
-  return (hex.length - 1) * 4 + 32 - Math.clz32(Number.parseInt(hex.charAt(0), 16));
+  const magnitude = value < 0n ? -value : value;
+  // The estimate may have been rounded up or down, across a power of two.
+  const estimate = Math.floor(Math.log2(Number(magnitude)));
+  if (Number.isFinite(estimate)) return estimate + 32 - Math.clz32(Number(magnitude >> BigInt(estimate)));
+  return magnitude === 0n ? 0 : magnitude.toString(2).length;
 }

@@ -1,4 +1,5 @@
 /** GETRANGE, SETRANGE and APPEND: parts of a value. */
+import { copyBytes } from '@torc/base/bytes';
 import type { ByteSpan } from '@torc/collections/pages/span';
 import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
 import { argLength, NOT_AN_INTEGER } from '../args.ts';
@@ -81,7 +82,7 @@ function writePart(call: Call, arg: number, at: number, before: number, event: K
   const length = Math.max(before, at + part.length);
   if (shouldEditInPages(call, length, part.length)) return writePartInPages(call, part, at, length, event);
   const value = zeroPaddedValue(call, length);
-  value.set(part.view(), at);
+  copyBytes(part.bytes, part.start, part.end, value, at);
   replaceValueKeepingType(call, value);
   notifyKeyspaceEvent(call, event, 1);
   call.reply.integer(length);
@@ -112,7 +113,7 @@ function answerRange(call: Call): void {
   to = Math.min(to, length - 1);
   if (from > to || length === 0) return reply.bulk(view.bytes, 0, 0);
   if (isPagedString(view)) replyWithPagedRange(call, 1, from, to + 1);
-  else reply.bulk(view.bytes, view.valueStart + from, view.valueStart + to + 1);
+  else reply.bulk(view.bytes, view.valueStart + from, view.valueStart + to + 1, view.words);
 }
 
 export const STRING_RANGE_COMMANDS: readonly CommandTableRow[] = [getrange, substr, setrange, append];

@@ -27,7 +27,7 @@ export function setKeyExpiry(call: Call, expiresAtMs: number): void {
   if (isLargeString && !hasBufferedWrite(call) && shouldEditInPages(call, valueEnd - valueStart, 0)) {
     return moveWithExpiry(call, valueEnd - valueStart, expiresAtMs);
   }
-  const value = isLargeString ? copyToSlab(bytes, valueStart, valueEnd) : bytes.slice(valueStart, valueEnd);
+  const value = copyToSlab(bytes, valueStart, valueEnd);
   replaceValueKeepingType(call, value, type === HASH ? setWholeHashExpiry(value, expiresAtMs) : expiresAtMs);
 }
 

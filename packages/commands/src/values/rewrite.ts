@@ -1,6 +1,7 @@
 /** Modifies part of a value by editing a copy and writing it back. This is atomic, because commands are synchronous. */
 import { copyBytes } from '@torc/base/bytes';
 import { STRING } from '@torc/base/record/value-type';
+import { allocateSlabBytes } from '@torc/base/slab';
 import type { Call } from '../call.ts';
 import { readKey, requireKeyAndValueSizeLimits, requireStringType, writeKey } from '../key-access.ts';
 import { loadWholeString, stringLengthOf } from './paged-string-reads.ts';
@@ -17,7 +18,7 @@ export function zeroPaddedValue(call: Call, length: number): Uint8Array {
   const { view } = call;
   requireKeyAndValueSizeLimits(call, 1, length, stringLengthOf(view));
   loadWholeString(call, 1);
-  const value = new Uint8Array(length);
+  const value = allocateSlabBytes(length);
   if (view.live) copyBytes(view.bytes, view.valueStart, view.valueEnd, value, 0);
   return value;
 }

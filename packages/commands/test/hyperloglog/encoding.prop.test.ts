@@ -2,7 +2,13 @@
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import * as fc from 'fast-check';
-import { denseRegister, encodeRegisters, histogramOfValue, mergeRegisters } from '../../src/hyperloglog/encoding.ts';
+import {
+  denseRegister,
+  encodeRegisters,
+  histogramOfValue,
+  mergeRegisters,
+  withSparseRegisterRaised,
+} from '../../src/hyperloglog/encoding.ts';
 import { Histogram, REGISTER_COUNT } from '../../src/hyperloglog/registers.ts';
 
 /** The registers near both ends, so that many are neighbours. */
@@ -32,4 +38,22 @@ test('both encodings keep every register, and merging takes the higher one', asy
     }),
     { seed: 1, numRuns: 100 },
   );
+});
+
+test('raising one sparse register in place gives the same bytes as encoding all of them', async () => {
+  let splicedCount = 0;
+  await fc.assert(
+    fc.property(fc.array(fc.tuple(index, fc.constantFrom(1, 1, 2, 32)), { size: 'medium' }), (raises) => {
+      const all = new Uint8Array(REGISTER_COUNT);
+      for (const [at, register] of raises) {
+        const spliced = withSparseRegisterRaised(encodeRegisters(all, true).slice(), at, register);
+        all[at] = Math.max(all[at] ?? 0, register);
+        if (spliced === undefined) continue;
+        assert.deepEqual(spliced, encodeRegisters(all, true));
+        splicedCount += 1;
+      }
+    }),
+    { seed: 1, numRuns: 100 },
+  );
+  assert.ok(splicedCount > 100);
 });

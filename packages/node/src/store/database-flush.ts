@@ -117,9 +117,9 @@ export class DatabaseFlush {
   /** Writes a tombstone for each key. With `onlyIfSmall`, it writes one batch or nothing. */
   async #deleteKeys(db: number, isLast: boolean, onlyIfSmall: boolean): Promise<boolean | 'large'> {
     const { engine, limits } = this.#deps;
-    const snapshot = engine.snapshots.take();
+    const snapshot = engine.snapshots.takeForListing();
     try {
-      const walk = new RecordWalk(engine, snapshot, keyRangeOfBucket(db));
+      const walk = RecordWalk.overKeys(engine, snapshot, keyRangeOfBucket(db), engine.parts.blocks);
       let batch: EngineKey[] = [];
       let [records, keyBytes, readBytes] = [0, 0, 0];
       for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {

@@ -38,9 +38,16 @@ export class RecordWalk {
     this.cursor = snapshot.cursor(range, blocks);
   }
 
-  /** Returns a walk that reads no large values, and may skip deleted keys. See `SnapshotRegistry.takeForListing`. */
-  static overKeys(engine: Engine, snapshot: Snapshot, range: KeyRange): RecordWalk {
-    const walk = new RecordWalk(engine, snapshot, range, engine.parts.blocks.keysOnly);
+  /**
+   * Returns a walk that may skip deleted keys (`SnapshotRegistry.takeForListing`). By default it reads no large values.
+   */
+  static overKeys(
+    engine: Engine,
+    snapshot: Snapshot,
+    range: KeyRange,
+    blocks: BlockSource = engine.parts.blocks.keysOnly,
+  ): RecordWalk {
+    const walk = new RecordWalk(engine, snapshot, range, blocks);
     walk.#deletedKeys = snapshot.deletedKeys;
     return walk;
   }

@@ -6,7 +6,7 @@
  * statuses and errors, are exempt from the limit.
  */
 import { ByteRange } from '@torc/base/byte-range';
-import { asciiBytes, copyBytes, copyBetweenDataViews, dataViewOf, writeLatin1 } from '@torc/base/bytes';
+import { asciiBytes, copyBytes, copyBetweenDataViews, dataViewOf, writeDigits, writeLatin1 } from '@torc/base/bytes';
 import { LARGE_BUFFER_BYTES, largeBuffers } from '@torc/base/large-buffers';
 import { allocateSlabByteRange } from '@torc/base/slab';
 
@@ -134,8 +134,12 @@ export class ReplyBuffer {
   }
 
   text(text: string): void {
-    const bytes = asciiBytes(text);
-    this.bulk(bytes, 0, bytes.length);
+    const { length } = text;
+    if (this.end + length + 24 > this.bytes.length) this.reserveValues(length + 24);
+    this.#prefixed(0x24, length);
+    for (let i = 0; i < length; i += 1) this.bytes[this.end + i] = text.charCodeAt(i) & 0x7f;
+    this.end += length;
+    this.#crlf();
   }
 
   /**
@@ -370,19 +374,11 @@ export class ReplyBuffer {
 
   #decimal(value: number): void {
     if (value >= 10 && value < 1000) return this.#shortDecimal(value);
-    let rest = Math.abs(value);
     if (value < 0) {
       this.bytes[this.end] = 0x2d;
       this.end += 1;
     }
-    let digits = 1;
-    for (let power = 10; power <= rest; power *= 10) digits += 1;
-    for (let at = this.end + digits - 1; at >= this.end; at -= 1) {
-      const tenth = Math.floor(rest / 10);
-      this.bytes[at] = 0x30 + (rest - tenth * 10);
-      rest = tenth;
-    }
-    this.end += digits;
+    this.end = writeDigits(this.bytes, this.end, Math.abs(value));
   }
 
   /** Fast path for two or three digits, which covers the lengths of most values. */
