@@ -1,4 +1,5 @@
-/** `npm run bench -- library`: typed `get` and `put` through `connect`, beside ioredis on the same node. */
+/** `npm run bench -- library`: typed `get` and `put` through `connect` beside ioredis, and a busy key. */
+import { join } from 'node:path';
 import { Redis } from 'ioredis';
 import { connect } from 'torc/client';
 import { startTorc } from '../contenders/torc.ts';
@@ -6,6 +7,7 @@ import type { Measurement } from '../pair.ts';
 import { mainFileOf } from '../ring.ts';
 import { makeDataRoot, writeResult } from '../run-folder.ts';
 import { minMedianMaxOf, ratioMinMedianMax } from '../statistics.ts';
+import { benchBuyers } from './buyers.ts';
 import type { LibraryBenchOptions } from './options.ts';
 
 const KEYS = 1000;
@@ -24,7 +26,15 @@ const USER = {
 type Operation = (id: string) => Promise<unknown>;
 
 export async function benchLibrary(options: LibraryBenchOptions): Promise<void> {
-  const server = await startTorc(mainFileOf(), makeDataRoot(options.dataFolder));
+  const dataRoot = makeDataRoot(options.dataFolder);
+  const rows: object[] = [];
+  if (options.rows.includes('values')) rows.push(...(await benchValues(join(dataRoot, 'standalone'), options)));
+  if (options.rows.includes('buyers')) rows.push(...(await benchBuyers(dataRoot, options)));
+  writeResult(options.jsonFile, { bench: 'library', rows });
+}
+
+async function benchValues(folder: string, options: LibraryBenchOptions): Promise<object[]> {
+  const server = await startTorc(mainFileOf(), folder);
   const store = await connect({ nodes: [`127.0.0.1:${server.port}`] });
   const [users, redis] = [store.json<typeof USER>('user:'), new Redis(server.port, '127.0.0.1')];
   const operations: Record<string, Record<(typeof CLIENTS)[number], Operation>> = {
@@ -50,7 +60,7 @@ export async function benchLibrary(options: LibraryBenchOptions): Promise<void> 
   }
   await Promise.all([store.close(), redis.quit()]);
   await server.stop();
-  writeResult(options.jsonFile, { bench: 'library', rows });
+  return rows;
 }
 
 /** The CPU time is that of the client. */

@@ -39,6 +39,8 @@ export class PendingCall {
   id: string | undefined;
   /** Whether the write may have taken effect. Set before the request is sent. */
   mayHaveTakenEffect = false;
+  /** The call whose request contains this call's write, if several calls share one request. */
+  carrier: PendingCall | undefined;
   /** Whether the call runs a script, whose errors have a code of their own. */
   runsScript = false;
   /** Whether the reply's bytes are only parsed or copied, and never reach the application. */
@@ -166,7 +168,7 @@ export class PendingCall {
   }
 
   #end(code: 'timed-out' | 'aborted', text: string, cause?: unknown): TorcError {
-    const isUnknown = this.isWrite && this.mayHaveTakenEffect;
+    const isUnknown = this.isWrite && (this.carrier ?? this).mayHaveTakenEffect;
     const options = cause === undefined ? undefined : { cause };
     this.#interruption = isUnknown
       ? new UnknownOutcome(this.id, `${text}: the write may or may not have been applied`, options)

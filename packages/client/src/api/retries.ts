@@ -44,11 +44,12 @@ export class Retries {
     for (let conflictCount = 1; ; conflictCount += 1) {
       const committed = await attempt(new Deadline(this.#calls, this.#options));
       if (committed !== undefined) return committed.result;
-      await this.#pause(names, conflictCount);
+      await this.pause(names, conflictCount);
     }
   }
 
-  async #pause(names: readonly string[], conflictCount: number): Promise<void> {
+  /** Waits before the next attempt. Throws `timed-out` at the deadline. */
+  async pause(names: readonly string[], conflictCount: number): Promise<void> {
     // The pause is random, so that processes which have collided once do not collide again.
     const pauseMs = Math.random() * Math.min(MAX_BACKOFF_MS, FIRST_BACKOFF_MS * 2 ** (conflictCount - 1));
     try {

@@ -25,7 +25,7 @@ export class StoreCalls {
   /** Default timeout of a call, in ms. */
   readonly timeoutMs: number;
   /** Updates and transactions wait here. Other calls must not, because the function of an update may make them. */
-  readonly queues: KeyQueues = new KeyQueues();
+  readonly queues: KeyQueues<object> = new KeyQueues();
   readonly progress: CommitProgress;
   /** Each of these is called when the store closes. Its owner removes it when it no longer waits. */
   readonly closeListeners: Set<() => void> = new Set();
@@ -81,13 +81,21 @@ export class StoreCalls {
     words: Words | Promise<Words>,
     options: CallOptions,
   ): Promise<ScriptValue> {
-    return this.run(options, access === 'write', (call) => {
-      const send = (ready: Words): ScriptValue | Promise<ScriptValue> => this.command(call, access, key, ready);
-      if (words instanceof Promise) return this.#delayClose(call, this.#sendLater(call, [key], words, send));
-      const reply = this.inOrder(call, keysOf(words, key), () => send(words));
-      // Such a read belongs to a wait or to an atomic change, which end when the store closes.
-      return access === 'current-read' ? reply : this.#delayClose(call, reply);
-    });
+    return this.run(options, access === 'write', (call) => this.sendIn(call, access, key, words));
+  }
+
+  /** Like `send`, as the work of a call that is already running. */
+  sendIn(
+    call: PendingCall,
+    access: RawCommand['access'],
+    key: Uint8Array,
+    words: Words | Promise<Words>,
+  ): ScriptValue | Promise<ScriptValue> {
+    const send = (ready: Words): ScriptValue | Promise<ScriptValue> => this.command(call, access, key, ready);
+    if (words instanceof Promise) return this.#delayClose(call, this.#sendLater(call, [key], words, send));
+    const reply = this.inOrder(call, keysOf(words, key), () => send(words));
+    // Such a read belongs to a wait or to an atomic change, which end when the store closes.
+    return access === 'current-read' ? reply : this.#delayClose(call, reply);
   }
 
   /** Sends a read that has no key. Copy any bytes that you pass on. */
@@ -133,18 +141,24 @@ export class StoreCalls {
   }
 
   /** Runs `work` after this store's earlier updates of the keys have ended. `deadline` limits only the wait. */
-  async inTurn<T>(names: readonly string[], deadline: Deadline, work: () => Promise<T>): Promise<T> {
-    const failed = (error: unknown): never => {
-      if (!(error instanceof TorcError && error.code === 'timed-out')) throw error;
-      const text =
-        "the call timed out while it waited for this store's earlier updates of the key: nothing was written";
-      throw new TorcError('timed-out', `${text} (${describeUpdate(names)})`);
-    };
-    const { turn, leave } = this.queues.join(names);
+  inTurn<T>(names: readonly string[], deadline: Deadline, work: () => Promise<T>): Promise<T> {
+    return this.inQueues(names, deadline, undefined, async ({ turn }) => {
+      if (turn !== undefined) await waitInQueues(names, deadline, turn);
+      return work();
+    });
+  }
+
+  /** Holds a place in the queues of the keys while `work` runs, which must wait for its turn itself. */
+  async inQueues<T>(
+    names: readonly string[],
+    deadline: Deadline,
+    owner: object | undefined,
+    work: (place: QueuePlace<object>) => Promise<T>,
+  ): Promise<T> {
+    const place = this.queues.join(names, owner);
     deadline.takePosition();
     try {
-      if (turn !== undefined) await deadline.waitFor(() => turn).catch(failed);
-      const result = await work();
+      const result = await work(place);
       deadline.recordSuccess();
       return result;
     } catch (error) {
@@ -152,7 +166,7 @@ export class StoreCalls {
       if (!(error instanceof TorcError)) deadline.recordSuccess();
       throw error;
     } finally {
-      leave();
+      place.leave();
     }
   }
 
@@ -199,6 +213,17 @@ export class StoreCalls {
 
 export function closedError(): TorcError {
   return new TorcError('closed', 'the store is closed');
+}
+
+/** Waits for an event that depends on the earlier calls in the queues of `names`. */
+export async function waitInQueues<T>(names: readonly string[], deadline: Deadline, event: Promise<T>): Promise<T> {
+  try {
+    return await deadline.waitFor(() => event);
+  } catch (error) {
+    if (!(error instanceof TorcError && error.code === 'timed-out')) throw error;
+    const text = "the call timed out while it waited for this store's earlier updates of the key: nothing was written";
+    throw new TorcError('timed-out', `${text} (${describeUpdate(names)})`);
+  }
 }
 
 /** The keys of a command that the library has built. Only `MGET`, `DEL` and scripts can have more than the first. */

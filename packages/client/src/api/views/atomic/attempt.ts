@@ -14,12 +14,13 @@ import type { Deadline } from '../../deadline.ts';
 import { TorcError } from '../../errors.ts';
 import { checkArguments, type OptionTable } from '../../options.ts';
 import type { ScriptValue } from '../../script-value.ts';
+import type { StoreCalls } from '../../store-calls.ts';
 import type { Change, KeyCommand, PendingCommand, ViewBackend } from '../backend.ts';
 import { conditionalSet, whenPrepared } from '../command-words.ts';
 import { bytesIn } from '../replies.ts';
 import type { StoreBackend } from '../store-backend.ts';
 import { Draft } from './draft.ts';
-import { commitWords, hasKey, isCommitted, type RecordedRead } from './scripts.ts';
+import { accessOf, type Commit, commitResultOf, commitWords, firstKeyOf, type RecordedRead } from './scripts.ts';
 
 const SHARED_OPTIONS = ['level', 'timeoutMs', 'signal'] as const;
 
@@ -28,23 +29,30 @@ const NOT_AWAITED =
 
 type Outcome<T> = { readonly result: T } | { readonly error: unknown };
 
+/** Answers a read from the uncommitted writes of earlier transactions, or calls `fetch` to read from the store. */
+export type Predictor = (command: KeyCommand, fetch: () => Promise<ScriptValue>) => Promise<ScriptValue>;
+
 export class Attempt implements ViewBackend {
   readonly owner: StoreBackend;
   readonly draft: Draft;
   readonly #deadline: Deadline;
   /** The options of the transaction. */
   readonly #options: CallOptions;
+  readonly #isPredicted: boolean;
   /** Resolves when the writes that were called so far are in the draft, or have failed. */
   #lastWrite: Promise<unknown> = Promise.resolve();
   #pendingCount = 0;
   #failure: { readonly error: unknown } | undefined;
   #hasEnded = false;
 
-  constructor(owner: StoreBackend, deadline: Deadline, options: CallOptions) {
+  constructor(owner: StoreBackend, deadline: Deadline, options: CallOptions, predict?: Predictor) {
     this.owner = owner;
     this.#options = options;
     this.#deadline = deadline;
-    this.draft = new Draft((command) => owner.calls.send('current-read', command[1], command, deadline.callOptions()));
+    this.#isPredicted = predict !== undefined;
+    const fetch = (command: KeyCommand): Promise<ScriptValue> =>
+      owner.calls.send('current-read', command[1], command, deadline.callOptions());
+    this.draft = new Draft(predict === undefined ? fetch : (command) => predict(command, () => fetch(command)));
   }
 
   /** Runs the function. Throws only at the deadline, after an abort or a close. */
@@ -68,22 +76,15 @@ export class Attempt implements ViewBackend {
     }
   }
 
-  /** Returns the function's result, or throws its error. Returns `undefined` if a read is no longer valid. */
-  async commit<T>(outcome: Outcome<T>): Promise<{ readonly result: T } | undefined> {
-    // Stale reads cannot explain an error such as `unavailable`. After `unknown`, the function must not run again.
-    if ('error' in outcome && outcome.error instanceof TorcError && outcome.error.code !== 'invalid')
-      throw outcome.error;
+  /** Returns the function's result, or throws its error. Returns `undefined` if `send` reports no commit. */
+  async commit<T>(
+    outcome: Outcome<T>,
+    send: (commit: Commit) => Promise<boolean>,
+  ): Promise<{ readonly result: T } | undefined> {
+    if ('error' in outcome && this.#isFinal(outcome.error)) throw outcome.error;
     const writes = 'error' in outcome ? [] : this.draft.writes;
     const reads = this.#busiestReadFirst();
-    const key = (reads[0] ?? writes.find(({ command }) => hasKey(command)) ?? writes[0])?.command[1];
-    if (key !== undefined) {
-      const access = writes.length === 0 ? 'current-read' : 'write';
-      // A node runs the commits across slots of one connection in sequence.
-      this.#deadline.takePosition();
-      const reply = await this.owner.calls.send(access, key, commitWords(reads, writes), this.#deadline.callOptions());
-      if (!isCommitted(reply)) return undefined;
-      this.#deadline.recordSuccess();
-    }
+    if (reads.length + writes.length > 0 && !(await send({ reads, writes }))) return undefined;
     if ('error' in outcome) throw outcome.error;
     return outcome;
   }
@@ -141,11 +142,20 @@ export class Attempt implements ViewBackend {
     });
   }
 
+  /** Whether an error of the function is reported without a validation of its reads. */
+  #isFinal(error: unknown): boolean {
+    if (!(error instanceof TorcError) || error.code === 'invalid') return false;
+    // Stale reads cannot explain an error such as `unavailable`, but a predicted value may never have existed. After
+    // an error that may have written, the function must not run again.
+    return !this.#isPredicted || error.code === 'unknown' || error.code === 'script';
+  }
+
   /** The leader of the first key runs the commit, and detects a conflict there without asking other nodes. */
   #busiestReadFirst(): readonly RecordedRead[] {
     const { reads } = this.draft;
     const { queues } = this.owner.calls;
-    if (reads.length < 2) return reads;
+    // A read that the function has not awaited may still be recorded later.
+    if (reads.length < 2) return [...reads];
     const lengths = reads.map(({ command }) => queues.lengthOf(bytesToMapKey(command[1])));
     const busiest = lengths.indexOf(Math.max(...lengths));
     return [...reads.slice(busiest), ...reads.slice(0, busiest)];
@@ -173,4 +183,15 @@ export class Attempt implements ViewBackend {
       this.#pendingCount -= 1;
     }
   }
+}
+
+/** Sends a commit as a request of its own. Returns `false` after a conflict. */
+export async function commitAlone(calls: StoreCalls, commit: Commit, deadline: Deadline): Promise<boolean> {
+  // A node runs the commits across slots of one connection in sequence.
+  deadline.takePosition();
+  const reply = await calls.send(accessOf(commit), firstKeyOf(commit), commitWords([commit]), deadline.callOptions());
+  const { count, failure } = commitResultOf(reply);
+  if (failure !== undefined) throw failure;
+  if (count === 1) deadline.recordSuccess();
+  return count === 1;
 }

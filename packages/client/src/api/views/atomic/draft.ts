@@ -30,7 +30,7 @@ const MEMBER_READS: Readonly<Record<string, { readonly type: KeyType; readonly i
 const PRESENT = new Uint8Array(0);
 
 /** A key that the transaction has written. */
-interface ChangedKey {
+export interface ChangedKey {
   readonly type: KeyType;
   /** Whether the key was deleted or overwritten, so that its stored members no longer count. */
   readonly isReplaced: boolean;
@@ -53,24 +53,8 @@ export class Draft {
 
   /** Returns the reply that the command would get after the writes so far. */
   async read(command: KeyCommand): Promise<ScriptValue> {
-    const [name, key, member] = command;
-    const changed = this.#changed.get(bytesToMapKey(key));
-    if (changed === undefined) return this.#readStored(command);
-    if (name === 'GET') {
-      requireType(key, changed, 'string');
-      return changed.value === undefined ? null : bufferOf(changed.value);
-    }
-    if (name === 'EXISTS' && !isCollection(changed.type)) return changed.type === 'none' ? 0 : 1;
-    const memberRead = MEMBER_READS[name];
-    if (memberRead === undefined) {
-      const advice = 'after that, it can read only single fields and members, so read the collection first';
-      throw new TorcError('invalid', `the transaction has already changed the key ${quoted(key)}: ${advice}`);
-    }
-    requireType(key, changed, memberRead.type);
-    const value = changed.members.get(bytesToMapKey(member as Uint8Array));
-    if (value === undefined && !changed.isReplaced) return this.#readStored(command);
-    if (memberRead.isTest) return value ? 1 : 0;
-    return value ? bufferOf(value) : null;
+    const reply = replyAfter(this.#changed, command);
+    return reply === undefined ? this.#readStored(command) : reply;
   }
 
   /** Defers a write, and returns the part of its reply that the views use. Writes must not overlap. */
@@ -130,6 +114,16 @@ export class Draft {
   keyNames(): { readonly read: readonly string[]; readonly rewritten: readonly string[] } {
     const read = [...new Set(this.reads.map(({ command }) => bytesToMapKey(command[1])))];
     return { read, rewritten: read.filter((name) => this.#changed.has(name)) };
+  }
+
+  /** Adds this draft's changes to those of earlier transactions. */
+  addChangesTo(earlier: Map<string, ChangedKey>): void {
+    for (const [name, changed] of this.#changed) {
+      const before = changed.isReplaced ? undefined : earlier.get(name);
+      const members = before?.members ?? new Map<string, Uint8Array | null>();
+      for (const [member, value] of changed.members) members.set(member, value);
+      earlier.set(name, { ...changed, isReplaced: (before ?? changed).isReplaced, members });
+    }
   }
 
   async #set([, key, value, ...options]: KeyCommand): Promise<ScriptValue> {
@@ -212,6 +206,31 @@ export class Draft {
   }
 }
 
+/**
+ * Returns the reply to a read after `changes`, or `undefined` if they do not affect it. Throws `invalid` if it cannot
+ * be derived from them.
+ */
+export function replyAfter(changes: ReadonlyMap<string, ChangedKey>, command: KeyCommand): ScriptValue | undefined {
+  const [name, key, member] = command;
+  const changed = changes.get(bytesToMapKey(key));
+  if (changed === undefined) return undefined;
+  if (name === 'GET') {
+    requireType(key, changed, 'string');
+    return changed.value === undefined ? null : bufferOf(changed.value);
+  }
+  if (name === 'EXISTS' && !isCollection(changed.type)) return changed.type === 'none' ? 0 : 1;
+  const memberRead = MEMBER_READS[name];
+  if (memberRead === undefined) {
+    const advice = 'after that, it can read only single fields and members, so read the collection first';
+    throw new TorcError('invalid', `the transaction has already changed the key ${quoted(key)}: ${advice}`);
+  }
+  requireType(key, changed, memberRead.type);
+  const value = changed.members.get(bytesToMapKey(member as Uint8Array));
+  if (value === undefined && !changed.isReplaced) return undefined;
+  if (memberRead.isTest) return value ? 1 : 0;
+  return value ? bufferOf(value) : null;
+}
+
 function isCollection(type: KeyType): boolean {
   return type !== 'none' && type !== 'string';
 }
@@ -229,7 +248,8 @@ function sumOf(key: Uint8Array, stored: ScriptValue, by: string): bigint {
   throw new TorcError('invalid', `the value in the key ${quoted(key)} is not an integer, or would overflow`);
 }
 
-function idOf(command: KeyCommand): string {
+/** Returns a string that is equal for equal commands. */
+export function idOf(command: KeyCommand): string {
   return command.map((word) => `${word.length} ${typeof word === 'string' ? word : latin1Text(word)}`).join('');
 }
 

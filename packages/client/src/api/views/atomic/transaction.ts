@@ -10,7 +10,8 @@ import { EXPIRY_OPTIONS, type ExpiryOptions, type KeyCommand, type ViewBackend }
 import { durationWord, expiryWords, integerWord } from '../command-words.ts';
 import { bytesIn } from '../replies.ts';
 import type { StoreBackend } from '../store-backend.ts';
-import { Attempt } from './attempt.ts';
+import { Attempt, commitAlone } from './attempt.ts';
+import { QueuedTransaction } from './queued-transaction.ts';
 
 /** The options of `Store.increment`. */
 export interface IncrementOptions extends CallOptions {
@@ -86,15 +87,13 @@ export async function runTransaction<T>(
   const retries = new Retries(calls, options);
   const first = new Attempt(store, retries.deadline, options);
   const outcome = await first.run(() => work(new Transaction(first)));
-  const { read, rewritten } = first.draft.keyNames();
+  const { rewritten } = first.draft.keyNames();
   if ('error' in outcome || !rewritten.some((name) => calls.queues.isBusy(name))) {
     // Mark the keys as busy, so that concurrent first attempts queue instead of sending commits that would conflict.
     const { leave } = calls.queues.join('error' in outcome ? [] : rewritten);
-    const committed = await first.commit(outcome).finally(leave);
+    const committed = await first.commit(outcome, (commit) => commitAlone(calls, commit, retries.deadline)).finally(leave);
     if (committed !== undefined) return committed.result;
   }
-  return retries.untilCommitted(read, async (deadline) => {
-    const attempt = new Attempt(store, deadline, options);
-    return attempt.commit(await attempt.run(() => work(new Transaction(attempt))));
-  });
+  const queued = new QueuedTransaction(store, retries, options, first.draft);
+  return queued.untilCommitted((attempt) => work(new Transaction(attempt)));
 }

@@ -1,0 +1,153 @@
+/**
+ * A transaction in the queues of its keys. It runs when it has its turn, and then starts a `CommitGroup`, or earlier
+ * when the group of the transactions before it invites it. It keeps its place until it ends, so that after a conflict
+ * it still precedes the later ones.
+ *
+ * A group that fails wastes the runs of its members. Groups therefore grow after a commit, and shrink after a failure.
+ */
+import type { CallOptions } from '../../call.ts';
+import { Deadline } from '../../deadline.ts';
+import type { QueuePlace } from '../../key-queues.ts';
+import type { Retries } from '../../retries.ts';
+import { waitInQueues } from '../../store-calls.ts';
+import type { StoreBackend } from '../store-backend.ts';
+import { Attempt, commitAlone, type Predictor } from './attempt.ts';
+import { type Candidate, CommitGroup, MAX_GROUP_MEMBERS, type Verdict } from './commit-group.ts';
+import type { Draft } from './draft.ts';
+import type { Commit } from './scripts.ts';
+
+const FIRST_GROUP_MEMBERS = 4;
+const GROWTH_FACTOR = 4;
+/** The part of its queue that a transaction takes along after a conflict. A long queue is worth more wasted runs. */
+const CONTENDED_SHARE = 1 / 12;
+
+/** The state of one attempt. */
+interface Run {
+  readonly place: QueuePlace<object>;
+  group: CommitGroup;
+  /** The deadline of the commit. It starts anew after a wait for the turn. */
+  deadline: Deadline;
+  verdict?: Verdict;
+}
+
+export class QueuedTransaction implements Candidate {
+  readonly options: CallOptions;
+  lastRun: Commit;
+  readonly #store: StoreBackend;
+  readonly #retries: Retries;
+  readonly #names: readonly string[];
+  /** The limit on the members of a group that this transaction starts. */
+  #maxMembers = FIRST_GROUP_MEMBERS;
+  #conflictCount = 0;
+  /** Set while the transaction waits to run. */
+  #onInvited: ((group: CommitGroup) => void) | undefined;
+
+  constructor(store: StoreBackend, retries: Retries, options: CallOptions, firstRun: Draft) {
+    this.lastRun = firstRun;
+    this.#store = store;
+    this.#retries = retries;
+    this.options = options;
+    this.#names = firstRun.keyNames().read;
+  }
+
+  untilCommitted<T>(work: (attempt: Attempt) => T | Promise<T>): Promise<T> {
+    const { deadline } = this.#retries;
+    // No attempt starts after the deadline, even if the keys are free.
+    deadline.callOptions();
+    return this.#store.calls.inQueues(this.#names, deadline, this, async (place) => {
+      for (;;) {
+        const inviter = await this.#turnOrInvitation(place);
+        const group = inviter ?? this.#startGroup(place);
+        const run: Run = { place, group, deadline: new Deadline(this.#store.calls, this.options) };
+        const predict = inviter && this.#predictor(run);
+        const attempt = new Attempt(this.#store, run.deadline, this.options, predict);
+        try {
+          const outcome = await attempt.run(() => work(attempt));
+          this.lastRun = attempt.draft;
+          const committed = await attempt.commit(outcome, (commit) => this.#commit(run, commit, attempt.draft));
+          if (committed !== undefined) return committed.result;
+        } finally {
+          run.group.close();
+        }
+        if (run.verdict === 'conflict') await this.#retries.pause(this.#names, (this.#conflictCount += 1));
+        else if (place.hasTurn()) await waitInQueues(this.#names, deadline, Promise.resolve());
+      }
+    });
+  }
+
+  invite(group: CommitGroup): boolean {
+    const onInvited = this.#onInvited;
+    this.#onInvited = undefined;
+    onInvited?.(group);
+    return onInvited !== undefined;
+  }
+
+  async #turnOrInvitation(place: QueuePlace<object>): Promise<CommitGroup | undefined> {
+    if (place.hasTurn()) return undefined;
+    const { promise, resolve } = Promise.withResolvers<CommitGroup | undefined>();
+    this.#onInvited = resolve;
+    void place.turn?.then(() => resolve(undefined));
+    try {
+      return await waitInQueues(this.#names, this.#retries.deadline, promise);
+    } finally {
+      this.#onInvited = undefined;
+    }
+  }
+
+  #startGroup(place: QueuePlace<object>): CommitGroup {
+    const maxFollowers = Math.min(this.#maxMembers, MAX_GROUP_MEMBERS) - 1;
+    const followers: QueuedTransaction[] = [];
+    for (const owner of place.followers()) {
+      if (followers.length === maxFollowers || !(owner instanceof QueuedTransaction)) break;
+      followers.push(owner);
+    }
+    return new CommitGroup(this.#store.calls, this, followers);
+  }
+
+  #predictor(run: Run): Predictor {
+    const { group, deadline } = run;
+    return async (command, fetch) => {
+      const reply = await group.predict(command, fetch);
+      if (reply !== undefined) return reply;
+      // The function's time must not run out while the queue moves.
+      deadline.takePosition();
+      await this.#waitForTurn(run, group);
+      return fetch();
+    };
+  }
+
+  async #waitForTurn(run: Run, group: CommitGroup): Promise<void> {
+    group.close();
+    const { turn, hasTurn } = run.place;
+    if (turn === undefined || hasTurn()) return;
+    await waitInQueues(this.#names, this.#retries.deadline, turn);
+    run.deadline = new Deadline(this.#store.calls, this.options);
+  }
+
+  async #commit(run: Run, commit: Commit, draft: Draft): Promise<boolean> {
+    if (!run.group.accepts(commit)) {
+      await this.#waitForTurn(run, run.group);
+      if (run.group.hasFailed) return false;
+      run.group = this.#startGroup(run.place);
+    }
+    const { group, deadline } = run;
+    run.verdict = await group.add(commit, draft, deadline);
+    if (run.verdict === 'alone')
+      run.verdict = (await commitAlone(this.#store.calls, commit, deadline)) ? 'committed' : 'conflict';
+    if (run.verdict === 'committed') {
+      // Members that were dropped check their deadlines before this call has ended.
+      this.#retries.deadline.recordSuccess();
+      if (!group.hasFailed) this.#sizeNextGroup(run);
+      return true;
+    }
+    const queueLength = Math.max(1, ...this.#names.map((name) => this.#store.calls.queues.lengthOf(name)));
+    // Only a transaction that commits alone can learn whether an error is its own.
+    this.#maxMembers = run.verdict === 'dropped' ? 1 : Math.ceil(queueLength * CONTENDED_SHARE);
+    return false;
+  }
+
+  #sizeNextGroup({ group, place }: Run): void {
+    const maxMembers = Math.max(1, group.memberCount) * (this.#conflictCount === 0 ? GROWTH_FACTOR : 1);
+    for (const next of place.nextOwners()) if (next instanceof QueuedTransaction) next.#maxMembers = maxMembers;
+  }
+}
