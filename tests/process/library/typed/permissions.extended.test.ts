@@ -3,8 +3,8 @@ import assert from 'node:assert/strict';
 import { after, before, it } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
-import { connect, type Store } from 'torc/client';
-import { promptly } from './conformance.ts';
+import { connect, type Store, type Transaction } from 'torc/client';
+import { promptly, times } from './conformance.ts';
 
 const DENIED = { code: 'denied' };
 
@@ -46,4 +46,21 @@ it('a transaction or an expiring counter writes nothing if one of its commands i
   );
   await assert.rejects(store.increment('k', 1, { expiresInMs: 100_000 }), DENIED);
   assert.equal(await admin.get('k'), undefined);
+});
+
+it('a denied transaction does not affect those that share its commit', async () => {
+  await using store = await userWith('+@all', '-del', '-type', 'resetkeys', '~k*');
+  const denied: readonly ((tx: Transaction) => Promise<unknown>)[] = [
+    (tx) => tx.delete('k'),
+    (tx) => store.list('klist').in(tx).push(1),
+    (tx) => tx.put('other', 'v'),
+  ];
+  for (const step of denied) {
+    await admin.delete('k');
+    const transact = (at: number): Promise<unknown> =>
+      store.transaction((tx) => tx.increment('k').then(() => (at % 4 === 3 ? step(tx) : tx.put(`k${at}`, 'v'))));
+    const outcomes = await times(40, (at) => transact(at).then(() => true, () => false));
+    assert.deepEqual(outcomes, await times(40, async (at) => at % 4 !== 3));
+    assert.equal(String(await admin.get('k')), '30');
+  }
 });

@@ -206,6 +206,9 @@ export class CommitGroup {
 
   /** Called when a member times out or is aborted. Its call has already chosen its error, by the request's state. */
   #withdraw(member: Member): void {
+    // The subject is set only now, because an error of the shared request already has one.
+    member.call.subject = { args: [member.call.isWrite ? 'EVAL' : 'EVAL_RO'], key: firstKeyOf(member.commit) };
+    member.call.node = this.#request?.call.node;
     if (this.#request === undefined) {
       this.#hasFailed = true;
       // The later members have seen its writes.

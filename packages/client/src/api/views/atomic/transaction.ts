@@ -76,7 +76,7 @@ export class Transaction {
 /**
  * The first attempt does not know its keys, so it waits for nothing. If it conflicts, or if other calls of this store
  * are queued for a key that it would change, it joins the queues of the keys that it has read. Transactions on a busy
- * key thus run in turn, and new ones cannot starve those that wait.
+ * key thus run in turn and commit in groups, and new ones cannot starve those that wait.
  */
 export async function runTransaction<T>(
   store: StoreBackend,
