@@ -226,7 +226,9 @@ test('in a group', async (t) => {
   }
 
   await t.test('a transaction that is applied in part is the only one to fail, and is not repeated', async () => {
-    const results = await settle(burst(store, (tx, at) => at === 3 ? store.stream('full').in(tx).append(1) : undefined));
+    const results = await settle(
+      burst(store, (tx, at) => (at === 3 ? store.stream('full').in(tx).append(1) : undefined)),
+    );
     assert.deepEqual(results, sumsWith({}).with(3, 'script'));
   });
 

@@ -107,7 +107,7 @@ function* followersOf<Owner>(first: QueuedCall<Owner>): Generator<Owner, void, u
   const earlier = new Set([first]);
   const isNext = ({ next }: Link<Owner>): boolean =>
     next?.call.links.every(({ previous }) => previous === undefined || earlier.has(previous.call)) === true;
-  for (let call = first; ; ) {
+  for (let call = first; ;) {
     const follower = call.links.find(isNext)?.next?.call;
     if (follower?.owner === undefined) return;
     yield follower.owner;

@@ -59,7 +59,12 @@ it('a denied transaction does not affect those that share its commit', async () 
     await admin.delete('k');
     const transact = (at: number): Promise<unknown> =>
       store.transaction((tx) => tx.increment('k').then(() => (at % 4 === 3 ? step(tx) : tx.put(`k${at}`, 'v'))));
-    const outcomes = await times(40, (at) => transact(at).then(() => true, () => false));
+    const outcomes = await times(40, (at) =>
+      transact(at).then(
+        () => true,
+        () => false,
+      ),
+    );
     assert.deepEqual(outcomes, await times(40, async (at) => at % 4 !== 3));
     assert.equal(String(await admin.get('k')), '30');
   }

@@ -110,8 +110,7 @@ export class CommitGroup {
     const [first] = this.#members;
     if (this.#isClosed || first === undefined) return !this.#isClosed;
     const { writes } = first.commit;
-    const fitsScript =
-      writes.length === 0 ? commit.writes.length === 0 : writes.some(({ command }) => hasKey(command));
+    const fitsScript = writes.length === 0 ? commit.writes.length === 0 : writes.some(({ command }) => hasKey(command));
     if (!fitsScript) return false;
     return this.#sizeBytes + sizeBytesOf(commit) <= MAX_GROUP_BYTES;
   }
@@ -153,7 +152,10 @@ export class CommitGroup {
       if (readByFirst.has(id) || this.#stored.has(id)) continue;
       const reply = this.#calls.send('current-read', command[1], command, this.#options);
       // After a failure the member reads again, and gets an error of its own.
-      this.#stored.set(id, reply.catch(() => undefined));
+      this.#stored.set(
+        id,
+        reply.catch(() => undefined),
+      );
     }
   }
 

@@ -91,7 +91,9 @@ export async function runTransaction<T>(
   if ('error' in outcome || !rewritten.some((name) => calls.queues.isBusy(name))) {
     // Mark the keys as busy, so that concurrent first attempts queue instead of sending commits that would conflict.
     const { leave } = calls.queues.join('error' in outcome ? [] : rewritten);
-    const committed = await first.commit(outcome, (commit) => commitAlone(calls, commit, retries.deadline)).finally(leave);
+    const committed = await first
+      .commit(outcome, (commit) => commitAlone(calls, commit, retries.deadline))
+      .finally(leave);
     if (committed !== undefined) return committed.result;
   }
   const queued = new QueuedTransaction(store, retries, options, first.draft);
