@@ -234,21 +234,27 @@ test('in a group', async (t) => {
 
   await t.test('a function may wait for the result of an earlier transaction', async () => {
     let runCount = 0;
-    const calls = burst(store, async (_, at) => void (at === 3 && (runCount += 1) > 1 && (await calls[2])));
+    const calls = burst(store, async (_, at) => {
+      if (at === 3 && (runCount += 1) > 1) await calls[2];
+    });
     assert.deepEqual(await settle(calls), sumsWith({}));
   });
 
   await t.test('an abort before the commit is sent drops only that transaction', async () => {
     const controller = new AbortController();
     let runCount = 0;
-    const step: Step = (_, at) => void (at === 4 && (runCount += 1) === 2 && controller.abort());
+    const step: Step = (_, at) => {
+      if (at === 4 && (runCount += 1) === 2) controller.abort();
+    };
     const results = await settle(burst(store, step, (at) => (at === 2 ? { signal: controller.signal } : {})));
     assert.deepEqual([results, await stored()], [sumsWith({ 2: 'aborted' }), 11]);
   });
 
   await t.test('an abort after the commit was sent makes only that outcome unknown', async () => {
     const controller = new AbortController();
-    onCommit = (request) => void (request.includes('own2') && ring.world.clock.setTimer(0, () => controller.abort()));
+    onCommit = (request) => {
+      if (request.includes('own2')) ring.world.clock.setTimer(0, () => controller.abort());
+    };
     const step: Step = (tx, at) => tx.put(`own${at}`, '1');
     const results = await settle(burst(store, step, (at) => (at === 2 ? { signal: controller.signal } : {})));
     assert.deepEqual(results, sumsWith({}).with(2, 'unknown'));

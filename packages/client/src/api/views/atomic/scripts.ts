@@ -2,6 +2,7 @@
  * The Lua scripts behind transactions and expiring counters. A script keeps its writes if it fails halfway, so these
  * check everything that could fail before their first write. A limit or a full disk drops all writes anyway.
  */
+import { assert } from '@torc/base/assert';
 import { TorcError } from '../../errors.ts';
 import type { ScriptValue } from '../../script-value.ts';
 import { bytesToMapKey, isByteArray } from '../../bytes.ts';
@@ -124,7 +125,8 @@ export function hasKey([name]: KeyCommand): boolean {
 
 /** The key whose leader runs the commit. */
 export function firstKeyOf({ reads, writes }: Commit): Uint8Array {
-  const first = reads[0] ?? writes.find(({ command }) => hasKey(command)) ?? (writes[0] as DeferredWrite);
+  const first = reads[0] ?? writes.find(({ command }) => hasKey(command)) ?? writes[0];
+  assert(first !== undefined, 'a commit has a read or a write');
   return first.command[1];
 }
 
