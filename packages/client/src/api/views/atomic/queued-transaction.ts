@@ -3,7 +3,8 @@
  * when the group of the transactions before it invites it. It keeps its place until it ends, so that after a conflict
  * it still precedes the later ones.
  *
- * A group that fails wastes the runs of its members. Groups therefore grow after a commit, and shrink after a failure.
+ * A group that fails wastes the runs of its members. Groups therefore grow after a commit, and are sized anew after a
+ * failure.
  */
 import type { CallOptions } from '../../call.ts';
 import { Deadline } from '../../deadline.ts';
@@ -70,6 +71,7 @@ export class QueuedTransaction implements Candidate {
           run.group.close();
         }
         if (run.verdict === 'conflict') await this.#retries.pause(this.#names, (this.#conflictCount += 1));
+        // Like a pause or a wait for the turn, this throws after the deadline.
         else if (place.hasTurn()) await waitInQueues(this.#names, deadline, Promise.resolve());
       }
     });
