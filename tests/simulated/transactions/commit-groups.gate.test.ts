@@ -19,7 +19,11 @@ function start(options: SimRingOptions = {}): Promise<SimRing> {
 }
 
 /** `onCommit` sees each request with a commit that writes, and may break its connection. */
-function connect(ring: SimRing, onCommit: (request: string) => Fault | void = () => {}): Promise<Store> {
+function connect(
+  ring: SimRing,
+  onCommit: (request: string) => Fault | void = () => {},
+  timeoutMs = 5000,
+): Promise<Store> {
   const platform = simPlatform(ring, 0.5);
   const dial: ClientPlatform['dial'] = (address, events) => {
     let fault: Fault | void;
@@ -36,7 +40,7 @@ function connect(ring: SimRing, onCommit: (request: string) => Fault | void = ()
     };
     return { write, destroy: () => socket.destroy() };
   };
-  return ring.world.settle(connectOnPlatform({ ...platform, dial }, { nodes: ['n1:7379'] }));
+  return ring.world.settle(connectOnPlatform({ ...platform, dial }, { nodes: ['n1:7379'], timeoutMs }));
 }
 
 function sleep(ring: SimRing, ms: number): Promise<void> {
@@ -129,11 +133,16 @@ for (const [layout, options] of Object.entries(LAYOUTS)) {
 type Step = (tx: Transaction, at: number) => unknown;
 
 /**
- * Starts 12 transactions that each increment `n` and then run `step`. They queue in their order, so that number 0
+ * Starts transactions that each increment `n` and then run `step`. They queue in their order, so that number 0
  * commits alone, and 1 to 4 form the first group. Each resolves to its result or its error code.
  */
-function burst(store: Store, step: Step, optionsOf: (at: number) => CallOptions = () => ({})): Promise<unknown>[] {
-  const gates = Array.from({ length: 12 }, () => Promise.withResolvers<void>());
+function burst(
+  store: Store,
+  step: Step,
+  optionsOf: (at: number) => CallOptions = () => ({}),
+  length = 12,
+): Promise<unknown>[] {
+  const gates = Array.from({ length }, () => Promise.withResolvers<void>());
   const openGates = (): void => {
     for (const { resolve } of gates) resolve();
   };
@@ -151,9 +160,9 @@ function burst(store: Store, step: Step, optionsOf: (at: number) => CallOptions 
 }
 
 /** The results of a burst in which the given transactions fail, and the others count up. */
-function sumsWith(failures: Readonly<Record<number, string>>): unknown[] {
+function sumsWith(failures: Readonly<Record<number, string>>, length = 12): unknown[] {
   let next = 0;
-  return Array.from({ length: 12 }, (_, at) => failures[at] ?? (next += 1));
+  return Array.from({ length }, (_, at) => failures[at] ?? (next += 1));
 }
 
 test('in a group', async (t) => {
@@ -238,6 +247,61 @@ test('in a group', async (t) => {
       if (at === 3 && (runCount += 1) > 1) await calls[2];
     });
     assert.deepEqual(await settle(calls), sumsWith({}));
+  });
+
+  await t.test('a call without tx sees the writes that the transaction has seen', async () => {
+    const step: Step = async (tx) => {
+      const sum = Number(await tx.get('n'));
+      await tx.put(`entry${sum}`, '1');
+      return sum > 1 && (await store.get(`entry${sum - 1}`)) === undefined ? 'missing' : undefined;
+    };
+    assert.deepEqual(await settle(burst(store, step)), sumsWith({}));
+  });
+
+  await t.test('a write without tx does not starve an earlier transaction that reads its key', async () => {
+    const step: Step = async (tx, at) => void (await (at === 2 ? store.increment('tries') : tx.get('tries')));
+    const queueLength = 30;
+    const calls = burst(store, step, () => ({ timeoutMs: 1000 }), queueLength);
+    assert.deepEqual(await settle(calls), sumsWith({}, queueLength));
+  });
+
+  await t.test('a function that holds a mutex does not wait for another run of an earlier one', async () => {
+    let [tail, runCount]: [Promise<unknown>, number] = [Promise.resolve(), 0];
+    const work = async (tx: Transaction): Promise<void> => {
+      await tx.increment('n');
+      // Number 1 leads the first group, and conflicts.
+      if ((runCount += 1) === 5)
+        await new Promise((resolve) => ring.openSocket('n1', resolve).receive(Buffer.from('INCR n\r\n')));
+      await store.list('m').in(tx).size();
+      await store.list('m').in(tx).push(1);
+    };
+    const started = Array.from({ length: 4 }, () => Promise.withResolvers<void>());
+    const calls = started.map(({ resolve }) =>
+      store.transaction(async (tx) => {
+        await (tail = tail.then(() => work(tx)));
+        resolve();
+        await Promise.all(started.map(({ promise }) => promise));
+      }),
+    );
+    await settle(calls);
+    assert.equal(await stored(), 5);
+  });
+
+  await t.test('a short timeout is not spent on waiting for a later function', async () => {
+    let runCount = 0;
+    const brief = await connect(ring, undefined, 22);
+    await ring.world.settle(brief.put('n', '0'));
+    const step: Step = (_, at) => (at === 2 && (runCount += 1) > 1 ? sleep(ring, 100) : undefined);
+    const results = await settle(burst(brief, step, undefined, 3));
+    assert.deepEqual(results, [1, 2, 'timed-out']);
+  });
+
+  await t.test('a close fails the members whose commit was not sent, and writes nothing of them', async () => {
+    let runCount = 0;
+    const closing = await connect(ring);
+    const step: Step = (_, at) => void (at === 3 && (runCount += 1) > 1 && closing.close());
+    const results = await settle(burst(closing, step));
+    assert.deepEqual([results, await stored()], [[1, ...new Array(11).fill('closed')], 1]);
   });
 
   await t.test('an abort before the commit is sent drops only that transaction', async () => {

@@ -10,6 +10,7 @@ import { type CallOptions, type CallTimeoutClock, PendingCall } from './call.ts'
 import { describeUpdate } from './call-failure.ts';
 import { CommitProgress } from './commit-progress.ts';
 import type { Deadline } from './deadline.ts';
+import { recordCall } from './direct-calls.ts';
 import type { StoreDriver } from './driver.ts';
 import { TorcError } from './errors.ts';
 import { KeyQueues, type QueuePlace } from './key-queues.ts';
@@ -49,6 +50,7 @@ export class StoreCalls {
 
   /** Runs `work` as one call, which ends at its timeout or when it is aborted. */
   run<T>(options: CallOptions, isWrite: boolean, work: (call: PendingCall) => T | Promise<T>): Promise<T> {
+    recordCall();
     return this.isClosed ? Promise.reject(closedError()) : this.runStep(options, isWrite, work);
   }
 
@@ -117,6 +119,7 @@ export class StoreCalls {
 
   /** Runs a call of several steps, for which `close` waits. */
   async runSteps<T>(work: () => Promise<T>): Promise<T> {
+    recordCall();
     if (this.isClosed) throw closedError();
     this.#pendingCount += 1;
     try {
@@ -134,6 +137,7 @@ export class StoreCalls {
   /** Yields pages of the keys that start with `prefix`. The timeout applies to each page. */
   pages(prefix: Uint8Array, options: CallOptions, type?: string): AsyncIterable<readonly Uint8Array[]> {
     const beginCall = (): PendingCall => {
+      recordCall();
       if (this.isClosed) throw closedError();
       return new PendingCall(this.clock, options, this.timeoutMs, false);
     };

@@ -11,6 +11,7 @@
 import { bytesToMapKey } from '../../bytes.ts';
 import type { CallOptions } from '../../call.ts';
 import type { Deadline } from '../../deadline.ts';
+import { type DirectCalls, trackDirectCalls } from '../../direct-calls.ts';
 import { TorcError } from '../../errors.ts';
 import { checkArguments, type OptionTable } from '../../options.ts';
 import type { ScriptValue } from '../../script-value.ts';
@@ -39,6 +40,7 @@ export class Attempt implements ViewBackend {
   /** The options of the transaction. */
   readonly #options: CallOptions;
   readonly #isPredicted: boolean;
+  readonly #directCalls: DirectCalls = { hasAny: false };
   /** Resolves when the writes that were called so far are in the draft, or have failed. */
   #lastWrite: Promise<unknown> = Promise.resolve();
   #pendingCount = 0;
@@ -52,14 +54,21 @@ export class Attempt implements ViewBackend {
     this.#isPredicted = predict !== undefined;
     const fetch = (command: KeyCommand): Promise<ScriptValue> =>
       owner.calls.send('current-read', command[1], command, deadline.callOptions());
-    this.draft = new Draft(predict === undefined ? fetch : (command) => predict(command, () => fetch(command)));
+    this.draft = new Draft((command) =>
+      trackDirectCalls(undefined, () => predict?.(command, () => fetch(command)) ?? fetch(command)),
+    );
+  }
+
+  /** Whether the function has called a store without its `tx`. */
+  get hasDirectCalls(): boolean {
+    return this.#directCalls.hasAny;
   }
 
   /** Runs the function. Throws only at the deadline, after an abort or a close. */
   async run<T>(work: () => T | Promise<T>): Promise<Outcome<T>> {
     const runOnce = async (): Promise<Outcome<T>> => {
       try {
-        const result = await work();
+        const result = await trackDirectCalls(this.#directCalls, work);
         if (this.#pendingCount > 0) throw new TorcError('invalid', NOT_AWAITED);
         return this.#failure ?? { result };
       } catch (error) {

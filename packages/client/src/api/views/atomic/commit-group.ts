@@ -8,6 +8,7 @@
  * 4. Each member keeps its own deadline and signal. If one ends before the request is sent, its writes are not sent.
  * 5. A member that only reads is validated by a read-only script, or after a write whose commit the reply waits for.
  *    Any other script could give it a weaker guarantee than its read level.
+ * 6. A function never waits for another run of an earlier member, which might need a lock that this function holds.
  */
 import type { Timer } from '@torc/base/ports/clock';
 import type { CallOptions, PendingCall } from '../../call.ts';
@@ -16,6 +17,7 @@ import { TorcError } from '../../errors.ts';
 import type { ScriptValue } from '../../script-value.ts';
 import type { StoreCalls } from '../../store-calls.ts';
 import type { KeyCommand } from '../backend.ts';
+import { commitAlone } from './attempt.ts';
 import { type ChangedKey, type Draft, idOf, replyAfter } from './draft.ts';
 import { accessOf, type Commit, commitResultOf, commitWords, firstKeyOf, hasKey, sizeBytesOf } from './scripts.ts';
 
@@ -24,7 +26,10 @@ export const MAX_GROUP_MEMBERS = 128;
 const MAX_GROUP_BYTES = 256 * 1024;
 /** The longest time for which a commit waits for the functions of later members. */
 const MAX_DELAY_MS = 20;
-/** A group's commit takes longer than a single one. With a shorter timeout, that could make an outcome `unknown`. */
+/**
+ * A member spends its timeout on other members: first `MAX_DELAY_MS` on their functions, and then on a script that may
+ * lock hundreds of keys. A short timeout would expire during that commit, and turn a success into `unknown`.
+ */
 const MIN_TIMEOUT_MS = 500;
 
 /** A transaction that waits in the queues of its keys. */
@@ -32,6 +37,8 @@ export interface Candidate {
   readonly options: CallOptions;
   /** Its last run, which probably read the same keys as its next one will. */
   readonly lastRun: Commit;
+  /** Whether its function has called a store without its `tx`. It can then only be a group's first member. */
+  readonly hasDirectCalls: boolean;
   /** Lets it run as the group's next member. Returns `false` if it no longer waits. */
   invite(group: CommitGroup): boolean;
 }
@@ -39,15 +46,15 @@ export interface Candidate {
 /**
  * - `conflict`: it was the first member, and one of its reads has changed.
  * - `dropped`: it was not committed, possibly because of another member.
- * - `alone`: the group has no other member, so the caller sends the commit itself and gets its own errors.
  */
-export type Verdict = 'committed' | 'conflict' | 'dropped' | 'alone';
+export type Verdict = 'committed' | 'conflict' | 'dropped';
 
 interface Member {
   readonly commit: Commit;
   readonly deadline: Deadline;
   readonly call: PendingCall;
-  readonly resolve: (verdict: Verdict) => void;
+  /** `alone`: the group has no other member, so the commit is an ordinary call, which reports its own errors. */
+  readonly resolve: (verdict: Verdict | 'alone') => void;
   readonly reject: (error: unknown) => void;
 }
 
@@ -64,6 +71,8 @@ export class CommitGroup {
   #timer: Timer | undefined;
   #isClosed = false;
   #hasFailed = false;
+  /** Settles when the latest member has its verdict. */
+  #lastVerdict: Promise<unknown> | undefined;
   #request: { readonly call: PendingCall; readonly controller: AbortController } | undefined;
 
   /** `first` must have its turn. `followers` are the transactions that may join, in their order. */
@@ -77,7 +86,7 @@ export class CommitGroup {
     let sizeBytes = 0;
     for (const follower of followers) {
       sizeBytes += sizeBytesOf(follower.lastRun);
-      if (!mayJoin(follower) || sizeBytes > MAX_GROUP_BYTES) break;
+      if (!mayJoin(follower) || follower.hasDirectCalls || sizeBytes > MAX_GROUP_BYTES) break;
       this.#candidates.push(follower);
     }
     if (this.#candidates.length > 0) this.#prefetch(first);
@@ -92,14 +101,18 @@ export class CommitGroup {
     return this.#hasFailed;
   }
 
-  /** Returns the probable reply after the members' writes, or `undefined` if only the store can tell after them. */
-  async predict(command: KeyCommand, fetch: () => Promise<ScriptValue>): Promise<ScriptValue | undefined> {
+  /** Returns the probable reply after the members' writes. If only the store can tell, they are committed first. */
+  async predict(command: KeyCommand, deadline: Deadline, fetch: () => Promise<ScriptValue>): Promise<ScriptValue> {
     let reply: ScriptValue | undefined;
     try {
       reply = replyAfter(this.#changes, command);
     } catch (error) {
-      if (error instanceof TorcError) return undefined;
-      throw error;
+      if (!(error instanceof TorcError)) throw error;
+      this.close();
+      // The commit then renews the function's deadline.
+      deadline.takePosition();
+      await Promise.allSettled([this.#lastVerdict]);
+      return fetch();
     }
     if (reply === undefined) reply = await this.#stored.get(idOf(command));
     return reply === undefined ? fetch() : reply;
@@ -116,20 +129,16 @@ export class CommitGroup {
   }
 
   /** Adds a commit that the group accepts, and lets the next candidate run. */
-  async add(commit: Commit, draft: Draft, deadline: Deadline): Promise<Verdict> {
-    if (this.#members.length === 0 && this.#candidates.length === 0) return 'alone';
-    deadline.takePosition();
-    return this.#calls.run(deadline.callOptions(), commit.writes.length > 0, (call) => {
-      const { promise, resolve, reject } = Promise.withResolvers<Verdict>();
-      const member = { commit, deadline, call, resolve, reject };
-      this.#members.push(member);
-      call.whenInterrupted(() => this.#withdraw(member));
-      this.#sizeBytes += sizeBytesOf(commit);
-      for (const { command, reply } of commit.reads) this.#stored.set(idOf(command), reply);
-      if (commit.writes.length > 0) draft.addChangesTo(this.#changes);
-      this.#inviteNext();
-      return promise;
-    });
+  add(commit: Commit, draft: Draft, deadline: Deadline): Promise<Verdict> {
+    const commitOne = async (): Promise<Verdict> => {
+      const isAlone = this.#members.length === 0 && this.#candidates.length === 0;
+      const verdict = isAlone ? 'alone' : await this.#join(commit, draft, deadline);
+      if (verdict !== 'alone') return verdict;
+      if (await commitAlone(this.#calls, commit, deadline)) return 'committed';
+      this.#hasFailed = true;
+      return 'conflict';
+    };
+    return (this.#lastVerdict = commitOne());
   }
 
   /** Accepts no further members, and commits the present ones. May be called more than once. */
@@ -157,6 +166,21 @@ export class CommitGroup {
         reply.catch(() => undefined),
       );
     }
+  }
+
+  #join(commit: Commit, draft: Draft, deadline: Deadline): Promise<Verdict | 'alone'> {
+    deadline.takePosition();
+    return this.#calls.run(deadline.callOptions(), commit.writes.length > 0, (call) => {
+      const { promise, resolve, reject } = Promise.withResolvers<Verdict | 'alone'>();
+      const member = { commit, deadline, call, resolve, reject };
+      this.#members.push(member);
+      call.whenInterrupted(() => this.#withdraw(member));
+      this.#sizeBytes += sizeBytesOf(commit);
+      for (const { command, reply } of commit.reads) this.#stored.set(idOf(command), reply);
+      if (commit.writes.length > 0) draft.addChangesTo(this.#changes);
+      this.#inviteNext();
+      return promise;
+    });
   }
 
   #inviteNext(): void {

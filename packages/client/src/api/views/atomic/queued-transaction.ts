@@ -12,9 +12,8 @@ import type { QueuePlace } from '../../key-queues.ts';
 import type { Retries } from '../../retries.ts';
 import { waitInQueues } from '../../store-calls.ts';
 import type { StoreBackend } from '../store-backend.ts';
-import { Attempt, commitAlone, type Predictor } from './attempt.ts';
+import { Attempt, type Predictor } from './attempt.ts';
 import { type Candidate, CommitGroup, MAX_GROUP_MEMBERS, type Verdict } from './commit-group.ts';
-import type { Draft } from './draft.ts';
 import type { Commit } from './scripts.ts';
 
 const FIRST_GROUP_MEMBERS = 4;
@@ -25,15 +24,15 @@ const CONTENDED_SHARE = 1 / 12;
 /** The state of one attempt. */
 interface Run {
   readonly place: QueuePlace<object>;
+  readonly isInvited: boolean;
   group: CommitGroup;
-  /** The deadline of the commit. It starts anew after a wait for the turn. */
-  deadline: Deadline;
   verdict?: Verdict;
 }
 
 export class QueuedTransaction implements Candidate {
   readonly options: CallOptions;
   lastRun: Commit;
+  hasDirectCalls: boolean;
   readonly #store: StoreBackend;
   readonly #retries: Retries;
   readonly #names: readonly string[];
@@ -43,12 +42,13 @@ export class QueuedTransaction implements Candidate {
   /** Set while the transaction waits to run. */
   #onInvited: ((group: CommitGroup) => void) | undefined;
 
-  constructor(store: StoreBackend, retries: Retries, options: CallOptions, firstRun: Draft) {
-    this.lastRun = firstRun;
+  constructor(store: StoreBackend, retries: Retries, options: CallOptions, first: Attempt) {
+    this.lastRun = first.draft;
+    this.hasDirectCalls = first.hasDirectCalls;
     this.#store = store;
     this.#retries = retries;
     this.options = options;
-    this.#names = firstRun.keyNames().read;
+    this.#names = first.draft.keyNames().read;
   }
 
   untilCommitted<T>(work: (attempt: Attempt) => T | Promise<T>): Promise<T> {
@@ -58,14 +58,15 @@ export class QueuedTransaction implements Candidate {
     return this.#store.calls.inQueues(this.#names, deadline, this, async (place) => {
       for (;;) {
         const inviter = await this.#turnOrInvitation(place);
-        const group = inviter ?? this.#startGroup(place);
-        const run: Run = { place, group, deadline: new Deadline(this.#store.calls, this.options) };
-        const predict = inviter && this.#predictor(run);
-        const attempt = new Attempt(this.#store, run.deadline, this.options, predict);
+        const run: Run = { place, isInvited: inviter !== undefined, group: inviter ?? this.#startGroup(place) };
+        const own = new Deadline(this.#store.calls, this.options);
+        const predict: Predictor | undefined = inviter && ((command, fetch) => inviter.predict(command, own, fetch));
+        const attempt = new Attempt(this.#store, own, this.options, predict);
         try {
           const outcome = await attempt.run(() => work(attempt));
           this.lastRun = attempt.draft;
-          const committed = await attempt.commit(outcome, (commit) => this.#commit(run, commit, attempt.draft));
+          this.hasDirectCalls ||= attempt.hasDirectCalls;
+          const committed = await attempt.commit(outcome, (commit) => this.#commit(run, commit, attempt));
           if (committed !== undefined) return committed.result;
         } finally {
           run.group.close();
@@ -106,36 +107,23 @@ export class QueuedTransaction implements Candidate {
     return new CommitGroup(this.#store.calls, this, followers);
   }
 
-  #predictor(run: Run): Predictor {
-    const { group, deadline } = run;
-    return async (command, fetch) => {
-      const reply = await group.predict(command, fetch);
-      if (reply !== undefined) return reply;
-      // The function's time must not run out while the queue moves.
-      deadline.takePosition();
-      await this.#waitForTurn(run, group);
-      return fetch();
-    };
-  }
-
-  async #waitForTurn(run: Run, group: CommitGroup): Promise<void> {
-    group.close();
-    const { turn, hasTurn } = run.place;
-    if (turn === undefined || hasTurn()) return;
-    await waitInQueues(this.#names, this.#retries.deadline, turn);
-    run.deadline = new Deadline(this.#store.calls, this.options);
-  }
-
-  async #commit(run: Run, commit: Commit, draft: Draft): Promise<boolean> {
+  async #commit(run: Run, commit: Commit, attempt: Attempt): Promise<boolean> {
+    // The direct calls may have missed the writes that the function has read, and the script cannot validate them.
+    if (run.isInvited && attempt.hasDirectCalls) return false;
+    let deadline = attempt.deadline();
     if (!run.group.accepts(commit)) {
-      await this.#waitForTurn(run, run.group);
+      run.group.close();
+      const { turn, hasTurn } = run.place;
+      if (turn !== undefined && !hasTurn()) {
+        await waitInQueues(this.#names, this.#retries.deadline, turn);
+        // The wait must not leave the commit too little time.
+        deadline = new Deadline(this.#store.calls, this.options);
+      }
       if (run.group.hasFailed) return false;
       run.group = this.#startGroup(run.place);
     }
-    const { group, deadline } = run;
-    run.verdict = await group.add(commit, draft, deadline);
-    if (run.verdict === 'alone')
-      run.verdict = (await commitAlone(this.#store.calls, commit, deadline)) ? 'committed' : 'conflict';
+    const { group } = run;
+    run.verdict = await group.add(commit, attempt.draft, deadline);
     if (run.verdict === 'committed') {
       // Members that were dropped check their deadlines before this call has ended.
       this.#retries.deadline.recordSuccess();

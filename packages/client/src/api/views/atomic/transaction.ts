@@ -96,6 +96,6 @@ export async function runTransaction<T>(
       .finally(leave);
     if (committed !== undefined) return committed.result;
   }
-  const queued = new QueuedTransaction(store, retries, options, first.draft);
+  const queued = new QueuedTransaction(store, retries, options, first);
   return queued.untilCommitted((attempt) => work(new Transaction(attempt)));
 }
