@@ -259,7 +259,9 @@ test('in a group', async (t) => {
   });
 
   await t.test('a write without tx does not starve an earlier transaction that reads its key', async () => {
-    const step: Step = async (tx, at) => void (await (at === 2 ? store.increment('tries') : tx.get('tries')));
+    const step: Step = async (tx, at) => {
+      await (at === 2 ? store.increment('tries') : tx.get('tries'));
+    };
     const queueLength = 30;
     const calls = burst(store, step, () => ({ timeoutMs: 1000 }), queueLength);
     assert.deepEqual(await settle(calls), sumsWith({}, queueLength));
@@ -301,7 +303,7 @@ test('in a group', async (t) => {
     const closing = await connect(ring);
     const step: Step = (_, at) => void (at === 3 && (runCount += 1) > 1 && closing.close());
     const results = await settle(burst(closing, step));
-    assert.deepEqual([results, await stored()], [[1, ...new Array(11).fill('closed')], 1]);
+    assert.deepEqual([results, await stored()], [[1, ...new Array<string>(11).fill('closed')], 1]);
   });
 
   await t.test('an abort before the commit is sent drops only that transaction', async () => {
