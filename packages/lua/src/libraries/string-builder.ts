@@ -12,7 +12,10 @@ export class StringBuilder {
   length = 0;
   readonly #meter: ResourceMeter;
   #joined = '';
-  #pieces: string[] = [];
+  /** The batch is its first piece, and a chain of links to the others, which V8 copies faster than an array. */
+  #first = '';
+  #rest = '';
+  #pieceCount = 0;
 
   constructor(meter: ResourceMeter) {
     meter.allocateString(0);
@@ -23,12 +26,17 @@ export class StringBuilder {
     this.#meter.spend(1);
     this.#meter.allocate(piece.length);
     this.length += piece.length;
-    if (this.#pieces.push(piece) < BATCH_PIECES && this.length - this.#joined.length < BATCH_BYTES) return;
+    if (this.#first === '') this.#first = piece;
+    else this.#rest += piece;
+    this.#pieceCount += 1;
+    if (this.#pieceCount < BATCH_PIECES && this.length - this.#joined.length < BATCH_BYTES) return;
     this.#joined = this.finish();
-    this.#pieces = [];
+    this.#first = '';
+    this.#rest = '';
+    this.#pieceCount = 0;
   }
 
   finish(): string {
-    return this.#joined + this.#meter.materialize(this.#pieces.join(''));
+    return this.#joined + this.#meter.materialize([this.#first, this.#rest].join(''));
   }
 }

@@ -44,6 +44,11 @@ export function isTruthy(value: Value): boolean {
   return value !== undefined && value !== false;
 }
 
+/** V8 has many representations of strings. After seeing more than four, `text.charCodeAt` is a slow method lookup. */
+export function byteAt(text: string, at: number): number {
+  return String.prototype.charCodeAt.call(text, at);
+}
+
 /** Returns the name that Lua's `type` function gives. */
 export function typeName(value: Value): string {
   if (value === undefined) return 'nil';

@@ -6,23 +6,21 @@ import { parseNumberPrefix } from '../../numbers/parse.ts';
 import type { LuaError } from '../../runtime/errors.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import type { LuaTable } from '../../runtime/table.ts';
-import type { Value } from '../../runtime/values.ts';
+import { byteAt, type Value } from '../../runtime/values.ts';
 import { StringBuilder } from '../string-builder.ts';
 import { ARRAY_METATABLE, JSON_NULL, type Settings } from './settings.ts';
 
 /** Tokens are named as they appear in error messages. An invalid token is named by its problem. */
-const PUNCTUATION: ReadonlyMap<string, string> = new Map(
-  Object.entries({
-    '{': 'T_OBJ_BEGIN',
-    '}': 'T_OBJ_END',
-    '[': 'T_ARR_BEGIN',
-    ']': 'T_ARR_END',
-    ':': 'T_COLON',
-    ',': 'T_COMMA',
-    '': 'T_END',
-    '\0': 'T_END',
-  }),
-);
+const PUNCTUATION_TOKENS: Readonly<Record<string, string>> = {
+  '{': 'T_OBJ_BEGIN',
+  '}': 'T_OBJ_END',
+  '[': 'T_ARR_BEGIN',
+  ']': 'T_ARR_END',
+  ':': 'T_COLON',
+  ',': 'T_COMMA',
+  '\0': 'T_END',
+};
+const PUNCTUATION = Array.from({ length: 256 }, (_, code) => PUNCTUATION_TOKENS[String.fromCharCode(code)]);
 const LITERALS: readonly (readonly [text: string, token: string, value: Value])[] = [
   ['true', 'T_BOOLEAN', true],
   ['false', 'T_BOOLEAN', false],
@@ -107,17 +105,37 @@ class Decoder {
 
   #advance(): string {
     this.#runtime.spend(TOKEN_STEPS);
-    let char = this.#text.charAt(this.#at);
-    while (char === ' ' || char === '\n' || char === '\t' || char === '\r') char = this.#text.charAt((this.#at += 1));
+    let code = this.#byteAt(this.#at);
+    while (code === 0x20 || code === 0x0a || code === 0x09 || code === 0x0d) code = this.#byteAt((this.#at += 1));
     this.#tokenStart = this.#at;
     this.#scalar = undefined;
-    const punctuation = PUNCTUATION.get(char);
+    const punctuation = PUNCTUATION[code];
     if (punctuation !== undefined) this.#at += 1;
-    this.#token = punctuation ?? (char === '"' ? this.#string() : this.#word(char));
+    this.#token = punctuation ?? (code === 0x22 ? this.#string() : (this.#integer() ?? this.#word()));
     return this.#token;
   }
 
-  #word(first: string): string {
+  /** Returns 0 beyond the end, as for a C string. */
+  #byteAt(at: number): number {
+    return at < this.#text.length ? byteAt(this.#text, at) : 0;
+  }
+
+  /** The fast path for the usual number: up to 15 digits, followed by punctuation. */
+  #integer(): string | undefined {
+    const start = this.#at;
+    let at = start;
+    let value = 0;
+    let code = this.#byteAt(at);
+    for (; code >= 0x30 && code <= 0x39; code = this.#byteAt((at += 1))) value = value * 10 + (code - 0x30);
+    const hasLeadingZero = at - start > 1 && this.#byteAt(start) === 0x30;
+    if (at === start || at - start > 15 || hasLeadingZero || PUNCTUATION[code] === undefined) return undefined;
+    this.#at = at;
+    this.#scalar = value;
+    return 'T_NUMBER';
+  }
+
+  #word(): string {
+    const first = this.#text.charAt(this.#at);
     for (const [text, token, value] of LITERALS) {
       if (!this.#text.startsWith(text, this.#at)) continue;
       this.#at += text.length;
@@ -140,9 +158,11 @@ class Decoder {
     let unescaped: StringBuilder | undefined;
     for (this.#at += 1; ;) {
       const start = this.#at;
-      let code = text.charCodeAt(start);
-      while (code > 0 && code !== 0x22 && code !== 0x5c) code = text.charCodeAt((this.#at += 1));
-      const plain = text.slice(start, this.#at);
+      let end = start;
+      let code = this.#byteAt(end);
+      while (code > 0 && code !== 0x22 && code !== 0x5c) code = this.#byteAt((end += 1));
+      this.#at = end;
+      const plain = text.slice(start, end);
       if (code === 0x22) {
         this.#at += 1;
         unescaped?.add(plain);

@@ -3,7 +3,7 @@ import { formatNumber } from '../../numbers/format.ts';
 import type { LuaError } from '../../runtime/errors.ts';
 import type { Runtime } from '../../runtime/runtime.ts';
 import { LuaTable } from '../../runtime/table.ts';
-import { isTruthy, typeName, type Value } from '../../runtime/values.ts';
+import { byteAt, isTruthy, typeName, type Value } from '../../runtime/values.ts';
 import { entryCountAndMaxIndexIfArray, nextOccupiedTableSlot } from '../raw-access.ts';
 import { StringBuilder } from '../string-builder.ts';
 import { ARRAY_MARKER_METAFIELD, JSON_NULL, type Settings } from './settings.ts';
@@ -92,13 +92,13 @@ class Encoder {
     const output = this.#output;
     output.add('"');
     let start = 0;
-    for (let at = 0; at < text.length; at += 1) {
-      const escape = ESCAPES[text.charCodeAt(at)];
+    for (let at = 0, { length } = text; at < length; at += 1) {
+      const escape = ESCAPES[byteAt(text, at)];
       if (escape === undefined) continue;
       output.add(text.slice(start, at) + escape);
       start = at + 1;
     }
-    output.add(text.slice(start));
+    output.add(start === 0 ? text : text.slice(start));
     output.add('"');
   }
 
