@@ -22,14 +22,16 @@ const NO_SCRIPT = 'NOSCRIPT No matching script. Please use EVAL.';
 
 /** Throws a `CommandAborted` with Redis's error reply if the call is invalid. The checks are in Redis's order. */
 export function resolveScript(call: Call, { script, writes }: ScriptCommand): ResolvedScript {
-  const { starts, ends } = call.args;
+  const { bytes, starts, ends } = call.args;
   if (script === 'sha' && (ends[1] as number) - (starts[1] as number) !== SHA1_HEX_LENGTH)
     throw new CommandAborted(NO_SCRIPT);
-  const name = script === 'sha' ? '' : scriptSourceArg(call, 1);
   const { scripts } = call.server;
+  const known =
+    script === 'source' ? scripts.cache.findSourceAt(bytes, starts[1] as number, ends[1] as number) : undefined;
+  const name = script === 'sha' || known !== undefined ? '' : scriptSourceArg(call, 1);
   const library = script === 'function' ? libraryOf(call, name) : undefined;
   const keyCount = keyCountOf(call, library === undefined ? NOT_AN_INTEGER : 'ERR Bad number of keys provided');
-  const program = library ?? (script === 'sha' ? cachedScript(call) : scripts.add(name, 'eval'));
+  const program = known ?? library ?? (script === 'sha' ? cachedScript(call) : scripts.add(name, 'eval'));
   const functionName = library && name;
   const flags = scripts.flagsOf(program, functionName);
   if (flags === undefined) return { program, functionName, keyCount, isReadOnly: !writes };

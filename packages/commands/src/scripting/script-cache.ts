@@ -5,7 +5,9 @@
  */
 import { latin1Text } from '@torc/base/bytes';
 import { sha1Hex } from '@torc/base/sha1';
+import { byteAt } from '@torc/lua/runtime/values';
 import type { LuaProgramSource } from './lua/bridge.ts';
+import { MAX_SOURCE_BYTES } from './lua/interpreter.ts';
 
 /** Published in `docs/reference/limits.md`. */
 const MAX_BYTES = 32 * 1024 * 1024;
@@ -23,7 +25,7 @@ export class ScriptCache {
   readonly #loaded = new Map<string, LuaProgramSource>();
   /** Saves hashing the source at each EVAL. The keys are those of `sourceKeyOf`. */
   readonly #bySource = new Map<string | number, LuaProgramSource>();
-  /** Programs that `findAt` has found, indexed by a hash of their SHA-1. It saves creating a string at each EVALSHA. */
+  /** Programs that were found lately, indexed by a hash of their SHA-1 or source. It saves creating a string. */
   readonly #recent = Array.from<LuaProgramSource | undefined>({ length: RECENT_SLOTS });
 
   get count(): number {
@@ -43,6 +45,16 @@ export class ScriptCache {
     const recent = this.#recent[slot];
     if (recent !== undefined && isAt(recent.sha, bytes, start)) return recent;
     return (this.#recent[slot] = this.find(latin1Text(bytes, start, start + SHA1_HEX_LENGTH).toLowerCase()));
+  }
+
+  /** Like `findBySource`, for the source in `bytes` from `start` to `end`. */
+  findSourceAt(bytes: Uint8Array, start: number, end: number): LuaProgramSource | undefined {
+    const length = end - start;
+    const slot = (length * 31 + (bytes[start + (length >>> 1)] ?? 0)) % RECENT_SLOTS;
+    const recent = this.#recent[slot];
+    if (recent?.source.length === length && isAt(recent.source, bytes, start)) return recent;
+    if (length > MAX_SOURCE_BYTES) return undefined;
+    return (this.#recent[slot] = this.findBySource(latin1Text(bytes, start, end)));
   }
 
   findBySource(source: string): LuaProgramSource | undefined {
@@ -92,7 +104,7 @@ function sourceKeyOf(source: string): string | number {
   return source.length > MAX_HASHED_LENGTH ? source.length : source;
 }
 
-function isAt(sha: string, bytes: Uint8Array, start: number): boolean {
-  for (let i = 0; i < SHA1_HEX_LENGTH; i += 1) if (sha.charCodeAt(i) !== bytes[start + i]) return false;
+function isAt(text: string, bytes: Uint8Array, start: number): boolean {
+  for (let i = 0, { length } = text; i < length; i += 1) if (byteAt(text, i) !== bytes[start + i]) return false;
   return true;
 }

@@ -1,6 +1,7 @@
 /** The bounds of the script cache. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { latin1Bytes } from '@torc/base/bytes';
 import { sha1Hex } from '@torc/base/sha1';
 import { ScriptCache } from '../../src/scripting/script-cache.ts';
 
@@ -32,4 +33,16 @@ test('long sources of the same length are told apart', () => {
   for (const source of sources) cache.add(cache.programOf(source), 'eval');
   assert.equal(cache.count, 2);
   for (const source of sources) assert.equal(cache.programOf(source).sha, sha1Hex(source));
+});
+
+test('a source is found by its bytes only if all of them match, and only while it is in the cache', () => {
+  const cache = new ScriptCache();
+  const find = (source: string): string | undefined =>
+    cache.findSourceAt(latin1Bytes(`[${source}]`), 1, 1 + source.length)?.source;
+  for (const source of ['return 1', 'return 2', '']) cache.add(cache.programOf(source), 'eval');
+  for (const source of ['return 1', 'return 1', 'return 2', 'return 1', '']) assert.equal(find(source), source);
+  assert.equal(find('return 3'), undefined);
+  assert.equal(find('return 1'), 'return 1');
+  cache.clear();
+  assert.equal(find('return 1'), undefined);
 });
