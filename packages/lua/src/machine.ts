@@ -11,9 +11,7 @@
  * threw. The machine stays usable after each of them. All strings that go in or come out are byte strings (Latin-1).
  */
 import { LuaClosure, type Prototype } from './compiler/closure.ts';
-import { PAUSE_COMPLETION } from './compiler/code.ts';
 import { compile } from './compiler/compile.ts';
-import { Pauser } from './compiler/pausing.ts';
 import { installLibraries } from './libraries/install.ts';
 import { Rand48 } from './libraries/math.ts';
 import { isStackOverflow } from './runtime/errors.ts';
@@ -94,7 +92,7 @@ export class LuaInterpreter {
   }
 
   /**
-   * Like `call`, but yields while `request.isPauseDue`, at each place that allows it (`compiler/pausing.ts`). The
+   * Like `call`, but yields while `request.isPauseDue`, at each place that allows it (`compiler/statements.ts`). The
    * machine can run nothing else until the generator has ended.
    */
   *callWithPauses(
@@ -104,13 +102,9 @@ export class LuaInterpreter {
     request: PauseRequest,
   ): Generator<void, CallResults, void> {
     if (!(callee instanceof LuaClosure)) return this.call(callee, args, budget);
-    const pauser = new Pauser(request);
-    let results: CallResults;
     this.runtime.beginRun(budget);
     try {
-      let completion = callee.invokeWithPauses(args, pauser, (_, returned) => (results = returned));
-      for (; completion === PAUSE_COMPLETION; completion = pauser.resume()) yield;
-      return results;
+      return yield* callee.invokeWithPauses(args, request);
     } catch (error) {
       if (isStackOverflow(error)) throw stackOverflowError();
       throw error;

@@ -24,7 +24,7 @@ export class LuaError extends Error {
 /** The syntax error for a source that is nested too deeply. Unlike in Lua, a long chain of operators counts too. */
 export class NestingError extends LuaError {}
 
-export type ResourceLimitName = 'steps' | 'memory' | 'depth' | 'source' | 'result' | 'coroutines';
+export type ResourceLimitName = 'steps' | 'memory' | 'depth' | 'source' | 'result' | 'coroutines' | 'code-generation';
 
 /** A script exceeded one of its limits. It cannot catch this error. */
 export class ResourceLimitError extends Error {

@@ -17,19 +17,23 @@ export const MAX_RESULTS = 8000;
 
 export class HostFunction extends LuaFunction {
   readonly #runtime: Runtime;
-  readonly #body: HostFunctionBody;
+  readonly body: HostFunctionBody;
 
   constructor(runtime: Runtime, body: HostFunctionBody) {
     super();
     this.#runtime = runtime;
-    this.#body = body;
+    this.body = body;
   }
 
   override invoke(args: readonly Value[]): CallResults {
-    const runtime = this.#runtime;
-    runtime.spend(1 + (args.length >>> 1));
-    return this.#body(new Arguments(runtime, args), runtime);
+    return this.body(beginHostCall(this.#runtime, args), this.#runtime);
   }
+}
+
+/** Spends the steps for a call of a host function, and returns the first argument for its `body`. */
+export function beginHostCall(runtime: Runtime, args: readonly Value[]): Arguments {
+  runtime.spend(1 + (args.length >>> 1));
+  return new Arguments(runtime, args);
 }
 
 /** The arguments of a call, indexed from 0. The typed accessors convert and reject values as Lua does. */
@@ -102,7 +106,7 @@ export class Arguments {
 
   error(at: number, problem: string): LuaError {
     const site = this.#runtime.frame.site;
-    const name = site?.calleeName ?? '?';
+    const name = site?.name ?? '?';
     const ordinal = site?.isMethodCall === true ? at : at + 1;
     if (ordinal === 0) return this.#runtime.error(`calling '${name}' on bad self (${problem})`);
     return this.#runtime.error(`bad argument #${ordinal} to '${name}' (${problem})`);

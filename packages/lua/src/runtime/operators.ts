@@ -92,7 +92,7 @@ export function arithmetic(runtime: Runtime, event: ArithmeticMetamethod, left: 
   throw runtime.typeError('perform arithmetic on', culprit === 0 ? left : right, operandName(runtime, culprit));
 }
 
-function calculate(event: ArithmeticMetamethod, a: number, b: number): number {
+export function calculate(event: ArithmeticMetamethod, a: number, b: number): number {
   switch (event) {
     case '__add':
       return a + b;
@@ -191,5 +191,5 @@ function callHandler(runtime: Runtime, handler: Value, left: Value, right: Value
 }
 
 function operandName(runtime: Runtime, operand: number): string | undefined {
-  return runtime.frame.site?.operands[operand];
+  return runtime.frame.site?.describeOperand(operand);
 }

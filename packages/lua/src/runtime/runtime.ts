@@ -2,8 +2,9 @@
  * The state that compiled code and library functions share: the meter, the call stack and the globals. Host functions
  * use it to raise errors, call Lua functions and count what they allocate.
  */
+import { CodeCache } from './code-cache.ts';
 import { ResourceLimitError, LuaError } from './errors.ts';
-import { Frame, NO_SLOTS, NO_UPVALUES, type OperationSourceLocation } from './frame.ts';
+import type { Frame, OperationSourceLocation } from './frame.ts';
 import { ResourceMeter, type ResourceBudget } from './meter.ts';
 import { ARRAY_ENTRY_BYTES, LuaTable, EMPTY_TABLE_HEAP_BYTES } from './table.ts';
 import { LuaFunction, typeName, type CallResults, type Value } from './values.ts';
@@ -17,16 +18,18 @@ const ERROR_STEPS = 100;
  * the main thread. The rest is left for the host.
  */
 const DEFAULT_MAX_DEPTH = 4000;
+const ROOT_FRAME: Frame = { parent: undefined, depth: 0, site: undefined, isTailCall: false };
 
 export class Runtime extends ResourceMeter {
   readonly globals: LuaTable = new LuaTable();
   readonly stringMetatable: LuaTable = new LuaTable();
+  readonly codeCache: CodeCache = new CodeCache();
   /** The number of runs so far. Libraries compare it to reset their settings for each run. */
   runCount = 0;
+  pauseCount = 0;
   #maxDepth = DEFAULT_MAX_DEPTH;
-  readonly #rootFrame = new Frame(this, undefined, 0, NO_UPVALUES, NO_SLOTS, NO_SLOTS);
   /** The innermost frame. An exception does not unwind it, so code that catches one must restore it. */
-  frame: Frame = this.#rootFrame;
+  frame: Frame = ROOT_FRAME;
   #isRunning = false;
 
   beginRun(budget: ResourceBudget): void {
@@ -39,7 +42,7 @@ export class Runtime extends ResourceMeter {
 
   endRun(): void {
     this.#isRunning = false;
-    this.frame = this.#rootFrame;
+    this.frame = ROOT_FRAME;
   }
 
   /** Calls a value from a host function. */
@@ -54,7 +57,8 @@ export class Runtime extends ResourceMeter {
   enterHostFrame(): Frame {
     const caller = this.frame;
     this.spend(1);
-    this.frame = new Frame(this, caller, HOST_CALL_HEIGHT, NO_UPVALUES, NO_SLOTS, NO_SLOTS);
+    this.checkStack(HOST_CALL_HEIGHT);
+    this.frame = { parent: caller, depth: caller.depth + HOST_CALL_HEIGHT, site: undefined, isTailCall: false };
     return caller;
   }
 
@@ -63,7 +67,7 @@ export class Runtime extends ResourceMeter {
     if (callee instanceof LuaFunction) return callee.invoke(args);
     const handler = this.metamethod(callee, '__call');
     if (handler instanceof LuaFunction) return handler.invoke([callee, ...args]);
-    throw this.typeError('call', callee, this.frame.site?.operands[0]);
+    throw this.typeError('call', callee, this.frame.site?.describeOperand(0));
   }
 
   /** Checks that a recursive host function may use `height` JavaScript stack frames. */

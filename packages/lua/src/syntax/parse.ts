@@ -23,7 +23,7 @@ export interface ParsedChunk {
 const OPTIONS: Partial<Options> = { luaVersion: '5.1', encodingMode: 'none', comments: false, ranges: true };
 const END_TOKEN = 1;
 const NUMBER_TOKEN = 16;
-/** The estimated size of a node in both trees and as a closure. */
+/** The estimated size of a node in both trees. */
 const NODE_BYTES = 160;
 const TOKEN_STEPS = 5;
 /** luaparse's search for the end of a long string takes time proportional to its length times its `=` count. */
@@ -62,6 +62,7 @@ export function decodeString(literal: string): string {
     const text = literal.slice(bracketLength, -bracketLength).replaceAll(/\r\n?|\n\r?/g, '\n');
     return text.startsWith('\n') ? text.slice(1) : text;
   }
+  if (!literal.includes('\\')) return literal.slice(1, -1);
   return literal.slice(1, -1).replaceAll(/\\(?:(\d{1,3})|\r\n?|\n\r?|(.))/gs, (_, digits?: string, other?: string) => {
     if (digits !== undefined) return String.fromCharCode(Number(digits));
     return other === undefined ? '\n' : (ESCAPES.get(other) ?? other);

@@ -27,6 +27,8 @@ const MAX_LIST_LENGTH = 250;
 const NODES_PER_STEP = 8;
 /** Resolving a name scans the variables in scope. */
 const NAME_STEPS = 10;
+/** The cost of translating a node to JavaScript. That happens later, and spends no steps itself. */
+const TRANSLATION_STEPS = 5;
 const MAX_INTERNED_LENGTH = 256;
 
 /** Parses a source text, and returns it as a function. Throws a `LuaError` if the source is not valid Lua. */
@@ -41,6 +43,7 @@ class Resolver {
   #scope = new FunctionScope(undefined);
   /** The function whose outermost block declares top-level variables. */
   readonly #scriptScope: FunctionScope | undefined;
+  readonly #strings = new Map<string, string>();
   #level = 0;
   #nodeCount = 0;
 
@@ -115,6 +118,7 @@ class Resolver {
   /** Resolves a node that adds `levels` to the syntactic nesting, and `height` stack frames when it runs. */
   #nested<T>(node: Ast.Node, levels: number, height: number, resolveNode: () => T): T {
     const scope = this.#scope;
+    this.#meter.spend(TRANSLATION_STEPS);
     this.#nodeCount += 1;
     this.#level += levels;
     if (this.#level > MAX_SYNTAX_LEVELS) throw this.#source.nestingError(sourceRangeOf(node)[0]);
@@ -242,15 +246,15 @@ class Resolver {
       case 'NumericLiteral':
         return { kind: 'constant', value: node.value };
       case 'StringLiteral':
-        return { kind: 'constant', value: interned(decodeString(node.raw)) };
+        return { kind: 'constant', value: this.#interned(decodeString(node.raw)) };
       case 'VarargLiteral':
         this.#scope.usesVararg = true;
         return { kind: 'vararg' };
       case 'Identifier':
         this.#meter.spend(NAME_STEPS);
-        return this.#scope.find(node.name) ?? { kind: 'global', name: interned(node.name), line };
+        return this.#scope.find(node.name) ?? { kind: 'global', name: this.#interned(node.name), line };
       case 'MemberExpression':
-        return { kind: 'index', object: this.#expression(node.base, 0.5), key: nameOf(node.identifier), line };
+        return { kind: 'index', object: this.#expression(node.base, 0.5), key: this.#nameOf(node.identifier), line };
       case 'IndexExpression':
         return { kind: 'index', object: this.#expression(node.base, 0.5), key: this.#expression(node.index), line };
       case 'UnaryExpression': {
@@ -293,7 +297,7 @@ class Resolver {
     value: Expression;
   } {
     if (field.type === 'TableValue') return { key: undefined, value: this.#list([field.value])[0] as Expression };
-    const key = field.type === 'TableKey' ? this.#expression(field.key) : nameOf(field.key);
+    const key = field.type === 'TableKey' ? this.#expression(field.key) : this.#nameOf(field.key);
     return { key, value: this.#expression(field.value) };
   }
 
@@ -303,7 +307,7 @@ class Resolver {
     return {
       kind: 'call',
       callee,
-      method: isMethod ? interned(base.identifier.name) : undefined,
+      method: isMethod ? this.#interned(base.identifier.name) : undefined,
       args,
       line: this.#lastLine(base),
     };
@@ -312,19 +316,23 @@ class Resolver {
   #lastLine(node: Ast.Node): number {
     return this.#source.lineAt(sourceRangeOf(node)[1]);
   }
-}
 
-/**
- * Returns V8's shared copy of a constant, which it keeps for the names of properties. Two such strings are compared by
- * their addresses, whereas a piece of the source text is compared byte by byte.
- */
-function interned(text: string): string {
-  if (text.length > MAX_INTERNED_LENGTH) return text;
-  const holder = Object.create(null) as Record<string, true>;
-  holder[text] = true;
-  return Object.keys(holder)[0] as string;
-}
+  #nameOf(identifier: Ast.Identifier): Expression {
+    return { kind: 'constant', value: this.#interned(identifier.name) };
+  }
 
-function nameOf(identifier: Ast.Identifier): Expression {
-  return { kind: 'constant', value: interned(identifier.name) };
+  /**
+   * Returns V8's shared copy of a constant, which it keeps for the names of properties. Two such strings are compared
+   * by their addresses, whereas a piece of the source text is compared byte by byte.
+   */
+  #interned(text: string): string {
+    if (text.length > MAX_INTERNED_LENGTH) return text;
+    const known = this.#strings.get(text);
+    if (known !== undefined) return known;
+    const holder = Object.create(null) as Record<string, true>;
+    holder[text] = true;
+    const shared = Object.keys(holder)[0] as string;
+    this.#strings.set(shared, shared);
+    return shared;
+  }
 }

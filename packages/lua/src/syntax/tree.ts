@@ -14,7 +14,7 @@ export interface Variable {
   readonly slot: number;
   /**
    * Whether the variable is declared in the outermost block of a script. It then exists only once in a run, so inner
-   * functions use it through `Frame.topLevelSlots` instead of capturing it.
+   * functions use it through the run's `Slots` instead of capturing it.
    */
   readonly isTopLevel: boolean;
   /** Whether an inner function uses the variable. */

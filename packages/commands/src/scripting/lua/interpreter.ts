@@ -28,6 +28,10 @@ export const LIBRARY_LOAD_RESOURCE_BUDGET: ResourceBudget = { maxSteps: 1_000_00
 /** The estimated memory of all compiled programs. Beyond it, the oldest are dropped, and compiled again when needed. */
 const MAX_COMPILED_BYTES = 64 * 1024 * 1024;
 const ENTRY_BYTES = 2048;
+/**
+ * A program that has run often takes this multiple of the memory that compiling counts, because of its generated code.
+ */
+const CODE_GROWTH = 2.5;
 
 /** The state that `math.randomseed(0)` sets. */
 const LOAD_RANDOM_STATE = 0x330e;
@@ -221,14 +225,15 @@ export class Interpreter {
     const flags = scriptFlags(source);
     const compile = (): Script => this.#machine.compile(withoutShebang(source), 'user_script', COMPILE_BUDGET);
     const script = checked('Error compiling script (new function)', compile);
-    return { script, sizeBytes: ENTRY_BYTES + this.#machine.runtime.allocatedBytes, flags, functions: undefined };
+    const sizeBytes = ENTRY_BYTES + CODE_GROWTH * this.#machine.runtime.allocatedBytes;
+    return { script, sizeBytes, flags, functions: undefined };
   }
 
   #compileLibrary(source: string): Compiled {
     libraryName(source);
     const compile = (): Script => this.#machine.compile(withoutShebang(source), 'user_function', COMPILE_BUDGET);
     const script = checked('Error compiling function', compile);
-    const codeBytes = this.#machine.runtime.allocatedBytes;
+    const codeBytes = CODE_GROWTH * this.#machine.runtime.allocatedBytes;
     // A library must be valid on every node that compiles it, or on none.
     this.#machine.setRandomState(LOAD_RANDOM_STATE);
     const registered = checked('Error registering functions', () => this.#runLibrary(script));
