@@ -3,7 +3,7 @@
  */
 import assert from 'node:assert/strict';
 import { execFileSync } from 'node:child_process';
-import { describe, it } from 'node:test';
+import { describe, it, mock } from 'node:test';
 import { LuaInterpreter } from '../src/machine.ts';
 import { evaluate } from './evaluate.ts';
 
@@ -82,12 +82,33 @@ it('the code of scripts that are no longer referenced is freed', () => {
   assert.ok(keptBytes < 5e6, `${keptBytes} bytes are kept`);
 });
 
-it('the operands of a finished statement do not count as live memory', () => {
-  const source = "local t = {1, 2, ('a'):rep(4e7)} t = nil return #string.rep('b', 4e7)";
+it('an inner function is translated once, however the functions around it were called', () => {
+  const machine = new LuaInterpreter();
+  const { codeCache } = machine.runtime;
+  const evaluateCode = mock.method(codeCache, 'evaluate');
+  const script = machine.compile('local f = function() return 1 end return 1 + f()', 'user_script');
+  machine.run(script, {});
+  machine.callWithPauses(machine.mainFunctionOf(script), [], {}, { isPauseDue: false }).next();
+  // The main function has two translations.
+  assert.equal(evaluateCode.mock.callCount(), 3);
+});
+
+it('the operands of a finished statement or condition do not count as live memory', () => {
+  const [large, next] = ["select('#', type(1), type(2), ('a'):rep(4e7))", "return #string.rep('b', 4e7)"];
+  const sources = [
+    `local t = {1, 2, ('a'):rep(4e7)} t = nil ${next}`,
+    `if ${large} then ${next} end`,
+    `if not ${large} then type(1) end ${next}`,
+    `while ${large} do ${next} end`,
+  ];
   const code = `
     const measureHeap = () => (gc(), process.memoryUsage().heapUsed);
-    console.log(evaluate("${source}", { measureHeap })[0]);`;
-  assert.equal(Number(outputOf('--expose-gc', code)), 4e7);
+    console.log(${JSON.stringify(sources)}.map((source) => evaluate(source, { measureHeap })[0]).join());`;
+  assert.equal(outputOf('--expose-gc', code).trim(), sources.map(() => 4e7).join());
+});
+
+it('a library function that runs as `__index` is not named after the field', () => {
+  assert.throws(() => evaluate('return setmetatable({}, {__index = string.rep}).field'), /bad argument #1 to '\?'/);
 });
 
 it('a process that forbids code generation gets an error that names the flag', () => {

@@ -37,7 +37,7 @@ export class Emitter {
   readonly canPause: boolean;
   /** Whether the code being emitted is in a loop, or in a function that has been called often. */
   isHot: boolean;
-  readonly prototypeOf: (node: FunctionDefinition, chunk: string) => Prototype;
+  readonly prototypeOf: (node: FunctionDefinition) => Prototype;
   /** The number of temporary variables in use. Lowering it releases the newest. */
   temporaryCount = 0;
   #maxTemporaryCount = 0;

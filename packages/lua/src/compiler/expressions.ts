@@ -67,7 +67,7 @@ export function expression(out: Emitter, node: Expression): Js {
     case 'table':
       return node.fields.some(({ key }) => key !== undefined) ? tableWithKeys(out, node) : tableOfItems(out, node);
     case 'function': {
-      const code = out.constant(out.prototypeOf(node, out.chunk));
+      const code = out.constant(out.prototypeOf(node));
       if (node.captures.length === 0) return js`f.closure(${code},T)`;
       return js`f.closure(${code},T,${arrayOf(node.captures.map(boxOf))})`;
     }

@@ -5,23 +5,23 @@ import type { Call, Expression } from '../syntax/tree.ts';
 export class Site implements OperationSourceLocation {
   readonly chunk: string;
   readonly line: number;
-  /** The field or global that the operation reads, or the name under which it calls a function. */
+  /** The field or global that the operation reads. */
   readonly name: string;
-  readonly isMethodCall: boolean;
+  calleeName = '?';
+  isMethodCall = false;
   /** The position in a table's `keys` at which `name` was last found. */
   position = 0;
   readonly #operands: readonly Expression[];
 
-  constructor(chunk: string, line: number, operands: readonly Expression[], name = '?', isMethodCall = false) {
+  constructor(chunk: string, line: number, operands: readonly Expression[], name = '?') {
     this.chunk = chunk;
     this.line = line;
     this.name = name;
-    this.isMethodCall = isMethodCall;
     this.#operands = operands;
   }
 
   describeOperand(at: number): string | undefined {
-    if (this.isMethodCall) return `method '${this.name}'`;
+    if (this.isMethodCall) return `method '${this.calleeName}'`;
     const node = this.#operands[at];
     const name = node && nameOf(node);
     if (node === undefined || name === undefined) return undefined;
@@ -31,7 +31,16 @@ export class Site implements OperationSourceLocation {
 }
 
 export function callSiteOf(chunk: string, { callee, method, line }: Call): Site {
-  return new Site(chunk, line, [callee], method ?? nameOf(callee), method !== undefined);
+  const site = new Site(chunk, line, [callee]);
+  site.calleeName = method ?? nameOf(callee) ?? '?';
+  site.isMethodCall = method !== undefined;
+  return site;
+}
+
+export function iteratorSiteOf(chunk: string, line: number): Site {
+  const site = new Site(chunk, line, []);
+  site.calleeName = '(for generator)';
+  return site;
 }
 
 /** Returns the value of a string constant that is short enough to be compared without spending steps. */

@@ -20,15 +20,20 @@ import {
   partsOf,
   singleValues,
 } from './expressions.ts';
+import { iteratorSiteOf } from './site.ts';
 import { boxOf, declare, isReadLate, placeOf } from './variables.ts';
 
 const LOOPS: readonly Statement['kind'][] = ['while', 'repeat', 'numeric-for', 'generic-for'];
 
 export function prototypeOf(definition: FunctionDefinition, chunk: string): Prototype {
+  // All translations share the inner functions. Otherwise their number would double with each level of nesting.
+  let inner: Map<FunctionDefinition, Prototype> | undefined;
+  const innerOf = (node: FunctionDefinition): Prototype =>
+    (inner ??= new Map<FunctionDefinition, Prototype>()).getOrInsertComputed(node, () => prototypeOf(node, chunk));
   return {
     definition,
     steps: definition.body.steps + (definition.slotCount >>> 3),
-    translate: (variant) => translateFunction(new Emitter(chunk, variant, prototypeOf), definition),
+    translate: (variant) => translateFunction(new Emitter(chunk, variant, innerOf), definition),
     callCount: 0,
     code: undefined,
     pausingCode: undefined,
@@ -81,13 +86,13 @@ function statement(out: Emitter, node: Statement): void {
       return ifStatement(out, node.clauses);
     case 'while':
       out.emit(js`for(;;){`);
-      out.emit(js`if(!(${condition(out, node.condition)}))break;f.runtime.spend(${node.body.steps});`);
+      out.emit(js`if(!(${branchCondition(out, node.condition)}))break;f.runtime.spend(${node.body.steps});`);
       loopBody(out, node.body);
       return out.emit(js`}`);
     case 'repeat':
       out.emit(js`for(;;){f.runtime.spend(${node.body.steps});`);
       loopBody(out, node.body);
-      return out.emit(js`if(${condition(out, node.condition)})break}`);
+      return out.emit(js`if(${branchCondition(out, node.condition)})break}`);
     case 'numeric-for':
       return numericFor(out, node);
     case 'generic-for':
@@ -97,6 +102,18 @@ function statement(out: Emitter, node: Statement): void {
     case 'break':
       return out.emit(js`break;`);
   }
+}
+
+/** Clears the operands of a condition before the branch, so that no path keeps them in memory. */
+function branchCondition(out: Emitter, node: Expression): Js {
+  const { temporaryCount } = out;
+  const value = condition(out, node);
+  if (out.temporaryCount === temporaryCount) return value;
+  out.temporaryCount = temporaryCount;
+  const result = out.hold(value);
+  out.clearTemporaries(temporaryCount + 1);
+  out.temporaryCount = temporaryCount;
+  return result;
 }
 
 function pausingCall(out: Emitter, node: Call): Js {
@@ -167,12 +184,10 @@ function prepareTarget(
 
 /** The clauses follow each other in a labelled block, because a chain of `else` would nest without limit. */
 function ifStatement(out: Emitter, clauses: readonly IfClause[]): void {
-  const { temporaryCount } = out;
   const label = clauses.length > 1 ? out.label() : undefined;
   if (label !== undefined) out.emit(js`${label}:{`);
   for (const clause of clauses) {
-    if (clause.condition !== undefined) out.emit(js`if(${condition(out, clause.condition)}){`);
-    out.temporaryCount = temporaryCount;
+    if (clause.condition !== undefined) out.emit(js`if(${branchCondition(out, clause.condition)}){`);
     block(out, clause.body);
     if (clause.condition !== undefined) out.emit(label === undefined ? js`}` : js`break ${label}}`);
   }
@@ -196,7 +211,7 @@ function numericFor(out: Emitter, node: NumericFor): void {
 }
 
 function genericFor(out: Emitter, { variables, values, body, line }: GenericFor): void {
-  const site = out.site(line, [], '(for generator)');
+  const site = out.constant(iteratorSiteOf(out.chunk, line));
   const results = out.hold(list(out, values));
   const [iterator, state] = [out.hold(js`${results}[0]`), out.hold(js`${results}[1]`)];
   const control = out.hold(js`${results}[2]`);

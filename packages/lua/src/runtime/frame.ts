@@ -5,7 +5,7 @@ import type { Value } from './values.ts';
 /** An operation in the source text that can fail or call a function. */
 export interface OperationSourceLocation extends Position {
   /** The name under which a function is called here, or `?`. */
-  readonly name: string;
+  readonly calleeName: string;
   readonly isMethodCall: boolean;
   /** Describes an operand for error messages, as in `local 'x'`, if it has a name. */
   describeOperand(at: number): string | undefined;

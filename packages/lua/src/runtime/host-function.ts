@@ -106,7 +106,7 @@ export class Arguments {
 
   error(at: number, problem: string): LuaError {
     const site = this.#runtime.frame.site;
-    const name = site?.name ?? '?';
+    const name = site?.calleeName ?? '?';
     const ordinal = site?.isMethodCall === true ? at : at + 1;
     if (ordinal === 0) return this.#runtime.error(`calling '${name}' on bad self (${problem})`);
     return this.#runtime.error(`bad argument #${ordinal} to '${name}' (${problem})`);
