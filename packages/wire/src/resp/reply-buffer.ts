@@ -5,9 +5,10 @@
  * The array has a size limit. Writing a value that would exceed it throws `ReplyTooLong`. One-line replies, such as
  * statuses and errors, are exempt from the limit.
  */
+import { BufferPool } from '@torc/base/buffer-pool';
 import { ByteRange } from '@torc/base/byte-range';
 import { asciiBytes, copyBytes, copyBetweenDataViews, dataViewOf, writeDigits, writeLatin1 } from '@torc/base/bytes';
-import { LARGE_BUFFER_BYTES, largeBuffers } from '@torc/base/large-buffers';
+import { LARGE_BUFFER_BYTES } from '@torc/base/large-buffers';
 import { allocateSlabByteRange } from '@torc/base/slab';
 
 /** Initial size. It is small because ten thousand mostly idle connections each have a buffer. */
@@ -19,8 +20,10 @@ const FIRST_BYTES = 2 * 1024;
  */
 export const MAX_REPLY_BYTES: number = 32 * 1024 * 1024;
 
-/** A buffer that a large reply has grown beyond this size is released once it has been sent. */
-const KEEP_BYTES = 256 * 1024;
+/** A buffer that has grown beyond this size returns to the pool once it has been sent. */
+const KEEP_BYTES = 32 * 1024;
+
+const pool = new BufferPool(4 * 1024 * 1024);
 
 const CR = 0x0d;
 const LF = 0x0a;
@@ -248,12 +251,14 @@ export class ReplyBuffer {
   reserve(length: number): void {
     const needed = this.end + length;
     if (needed <= this.bytes.length) return;
+    // Several large values usually mean a pipeline of them, and each further step would copy them again.
+    const wanted = Math.max(2 * this.bytes.length, this.bytes.length > KEEP_BYTES ? LARGE_BUFFER_BYTES : 0);
     // `bulk` checks the limit only when the array is full, so growth must stop at the limit.
-    const doubled = needed <= this.#maxBytes ? Math.min(2 * this.bytes.length, this.#maxBytes) : 2 * this.bytes.length;
-    const larger = largeBuffers.take(Math.max(needed, doubled));
+    const capacity = Math.max(needed, needed <= this.#maxBytes ? Math.min(wanted, this.#maxBytes) : wanted);
+    const larger = pool.take(capacity);
     copyBytes(this.bytes, 0, this.end, larger, 0);
-    largeBuffers.give(this.bytes);
-    this.bytes = larger;
+    pool.give(this.bytes);
+    this.bytes = larger.length > Math.max(capacity, this.#maxBytes) ? larger.subarray(0, capacity) : larger;
     this.#words = undefined;
   }
 
@@ -262,7 +267,7 @@ export class ReplyBuffer {
    * socket has finished those writes.
    */
   releaseLentBuffers(): void {
-    for (const array of this.#lent) largeBuffers.give(array);
+    for (const array of this.#lent) pool.give(array);
     this.#lent.length = 0;
   }
 
@@ -277,7 +282,7 @@ export class ReplyBuffer {
       copyBytes(this.bytes, count, this.end, fresh, 0);
       if (this.bytes.length > KEEP_BYTES) {
         if (lent) this.#lent.push(this.bytes);
-        else largeBuffers.give(this.bytes);
+        else pool.give(this.bytes);
       }
       this.bytes = fresh;
       this.#words = undefined;

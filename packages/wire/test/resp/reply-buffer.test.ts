@@ -148,9 +148,10 @@ describe('discarding the sent bytes of a reply buffer', () => {
     });
   }
 
-  test('releases an array above 256 KiB once everything is sent, and keeps a smaller one', () => {
+  test('releases an array above 32 KiB once everything is sent, and keeps a smaller one', () => {
     for (const [length, kept] of [
-      [100_000, true],
+      [20_000, true],
+      [100_000, false],
       [1_000_000, false],
     ] as const) {
       const reply = new ReplyBuffer();
@@ -158,7 +159,7 @@ describe('discarding the sent bytes of a reply buffer', () => {
       const { bytes } = reply;
       reply.discard(reply.end, false);
       assert.equal(reply.bytes === bytes, kept);
-      assert.ok(reply.bytes.length <= 256 * 1024);
+      assert.ok(reply.bytes.length <= 32 * 1024);
       assert.equal(reply.end, 0);
     }
   });

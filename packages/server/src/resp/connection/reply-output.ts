@@ -67,7 +67,10 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
   #heldMessages: { readonly batch: number; readonly bytes: Uint8Array }[] | undefined;
   /** The part of the socket's queue that the inbox accounts for. */
   #sharedBytes = 0;
-  readonly #onWritten = (): void => this.reportUsage();
+  readonly #onWritten = (): void => {
+    if (this.#socket.writableLength === 0) this.reply.releaseLentBuffers();
+    this.reportUsage();
+  };
 
   constructor({ host, connection, call, input, ring }: ReplyOutputParts, unsent: MemoryHolding) {
     this.reply = call.reply;
@@ -279,7 +282,6 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
   /** Called when the socket has drained. */
   drained(): void {
     this.isBlocked = false;
-    this.reply.releaseLentBuffers();
     this.reportUsage();
     this.inbox?.wake();
   }
