@@ -6,8 +6,8 @@
  * with `slice` anything that is kept longer or returned to a user of the library.
  */
 import { ByteRange } from './byte-range.ts';
-import { copyBytes, dataViewOf } from './bytes.ts';
-import { LARGE_BUFFER_BYTES, largeBuffers } from './large-buffers.ts';
+import { copyBetweenDataViews, copyBytes, dataViewOf } from './bytes.ts';
+import { largeBuffers } from './large-buffers.ts';
 
 const SLAB_BYTES = 8192;
 /**
@@ -38,9 +38,10 @@ export function allocateSlabByteRange(length: number): ByteRange {
 }
 
 export function copyToSlab(bytes: Uint8Array, start: number, end: number): Uint8Array {
-  if (end - start > MAX_SLAB_ARRAY_BYTES && end - start <= LARGE_BUFFER_BYTES) return bytes.slice(start, end);
   const copy = allocateSlabBytes(end - start);
-  copyBytes(bytes, start, end, copy, 0);
+  // A native copy from a memtable usually goes byte by byte (`SHARED_WORD_BYTES`).
+  if (copy.length > MAX_SLAB_ARRAY_BYTES) copyBetweenDataViews(dataViewOf(bytes), start, end, dataViewOf(copy), 0);
+  else copyBytes(bytes, start, end, copy, 0);
   return copy;
 }
 

@@ -1,4 +1,6 @@
 /** PFADD, PFCOUNT and PFMERGE. Unlike in Redis, PFCOUNT does not cache its result in the value, so it never writes. */
+import { hash32 } from '@torc/base/hash';
+import { copyToSlab } from '@torc/base/slab';
 import { argLength, type CommandArgs } from '../args.ts';
 import { argsFitOneBatch } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
@@ -21,6 +23,7 @@ import {
   setDenseRegister,
   withSparseRegisterRaised,
 } from './encoding.ts';
+import { estimateOfDense } from './recent-estimates.ts';
 import {
   estimateCardinality,
   hashToRegisterIndexAndValue,
@@ -92,7 +95,7 @@ function addToDense(observations: Observations, stored: Uint8Array): Uint8Array 
   let changed: Uint8Array | undefined;
   observations((index, register) => {
     if (denseRegister(changed ?? stored, index) >= register) return;
-    setDenseRegister((changed ??= new Uint8Array(stored)), index, register);
+    setDenseRegister((changed ??= copyToSlab(stored, 0, stored.length)), index, register);
   });
   return changed;
 }
@@ -138,18 +141,19 @@ function countOne(call: Call): void {
   const value = viewedValue(call);
   const cached = cachedCardinality(value);
   if (cached !== undefined) return call.reply.int64(cached);
-  replyEstimate(call, histogramOfValue(value));
+  if (!isDense(value)) return replyEstimate(call, estimateCardinality(histogramOfValue(value)));
+  const { bytes, starts, ends } = call.args;
+  replyEstimate(call, estimateOfDense(value, hash32(bytes, starts[1] as number, ends[1] as number, 0)));
 }
 
 function* countUnion(call: Call): TimeSlicedSteps {
   const registers = new Uint8Array(REGISTER_COUNT);
   yield* mergeKeys(call, registers);
-  replyEstimate(call, Histogram.of(registers));
+  replyEstimate(call, estimateCardinality(Histogram.of(registers)));
 }
 
 /** Only a forged value has an estimate beyond 64 bits. Redis then answers with the lowest integer. */
-function replyEstimate({ reply }: Call, histogram: Histogram): void {
-  const count = estimateCardinality(histogram);
+function replyEstimate({ reply }: Call, count: number): void {
   reply.int64(count < 2 ** 63 ? BigInt(count) : INT64_MIN);
 }
 
