@@ -131,7 +131,7 @@ export class Call<Server extends ServicesForCommands = ServicesForCommands> {
   waitBatch = 0;
   /** Whether the reply must wait only until the open batch, which has the command's hint, is on the local disk. */
   wroteHint = false;
-  /** The value that the promise of `Command.begin` resolved to. */
+  /** The result of `Command.begin`. */
   result: unknown;
   /** The last exception that a command threw and that was converted to an error reply. */
   failure: unknown;

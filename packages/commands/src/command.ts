@@ -264,10 +264,10 @@ export interface CommandHandlers<Server extends ServicesForCommands> {
   /** Writes exactly one reply, or throws a `Refusal`, which replaces a partial reply. */
   readonly run: (call: Call<Server>) => void;
   /**
-   * Asynchronous work that precedes `run`. The caller awaits it and stores its value in `call.result`. A command with a
+   * Asynchronous work that precedes `run`. Returns the value for `call.result`, or a promise of it. A command with a
    * `begin` is not allowed inside MULTI, unless `mayQueue` returns true.
    */
-  readonly begin?: ((call: Call<Server>) => Promise<unknown> | undefined) | undefined;
+  readonly begin?: ((call: Call<Server>) => Promise<unknown> | ReplyRenderer | undefined) | undefined;
   readonly mayQueue?: ((call: Call<Server>) => boolean) | undefined;
   /**
    * Returns what to do after `run` has asked to restart as a long run. Default: call `run` again, and run its

@@ -26,6 +26,7 @@ import type { Command, CommandStep, RunStep } from './command.ts';
 import { errorReplyOfException } from './errors.ts';
 import { conflictingKeyLock, SCRIPT_BUSY_ERROR } from './locked-keys.ts';
 import { loadKeysFromDisk, mayReadStringPages } from './load-keys.ts';
+import type { ReplyRenderer } from './render.ts';
 import { replyWithDiscarded, runCommand } from './run-command.ts';
 import { startLongRunningCommand } from './slicing/start-long-running-command.ts';
 import { commandKeys, commandKeysUpToLimit } from './table/keys.ts';
@@ -92,8 +93,9 @@ function start(
     if (wait !== undefined) return wait;
   }
   if (command.begin !== undefined) {
-    const wait = prepare(call, command, arrival);
-    if (wait !== undefined) return wait;
+    const prepared = prepare(call, command, arrival);
+    if (typeof prepared === 'function') return runPrepared(call, command, { kind: 'run', result: prepared });
+    if (prepared !== undefined) return prepared;
   }
   try {
     runCommand(call, command);
@@ -201,13 +203,15 @@ function mayOpenBarrier({ begin, writes }: Command): boolean {
   return begin !== undefined && writes;
 }
 
-/** Calls the command's `begin`, unless that must wait. Returns `undefined` if there is nothing to prepare. */
-function prepare(call: Call, command: Command, arrival: number | undefined): CommandWait | undefined {
+/** Calls the command's `begin`, unless that must wait. Returns a wait, a reply that needed none, or nothing. */
+function prepare(call: Call, command: Command, arrival: number | undefined): CommandWait | ReplyRenderer | undefined {
   const queue = mayOpenBarrier(command) ? call.node.keyLocks.queueFor('barrier', arrival) : undefined;
   if (queue !== undefined) return waitIn(queue, START);
   const workBeganMs = command.timesAsyncWork ? call.server.clock.monotonicMs() : undefined;
-  const until = command.begin?.(call)?.then((result): CommandStep => ({ kind: 'run', result }), preparationFailed);
-  return until && { reason: 'preparation', until, workBeganMs };
+  const begun = command.begin?.(call);
+  if (!(begun instanceof Promise)) return begun;
+  const until = begun.then((result): CommandStep => ({ kind: 'run', result }), preparationFailed);
+  return { reason: 'preparation', until, workBeganMs };
 }
 
 function preparationFailed(error: unknown): CommandStep {

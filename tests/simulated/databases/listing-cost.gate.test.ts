@@ -34,7 +34,7 @@ test('KEYS and SCAN read only the last large value of a table, and omit deleted 
   );
   for (const listed of [keys, (page as PlainReply[])[1], inScript])
     assert.deepEqual(sorted(listed), sorted([...large, ...small]));
-  await ring.world.settle(node.keys(0, { from: 0, to: 0xffffffff, maxKeys: Infinity }, () => false));
+  await ring.world.settle(Promise.resolve(node.keys(0, { from: 0, to: 0xffffffff, maxKeys: Infinity }, () => false)));
   const readBytes = node.engine.parts.blocks.diskBytes - before;
   assert.ok(readBytes < 2 * value.length, `${readBytes} bytes were read`);
   assert.ok((await send(...large.map((key) => `GET ${key}`))).every((reply) => reply === value));

@@ -61,7 +61,7 @@ for (const layout of LAYOUTS) {
       let resume = (_: boolean): void => {};
       const pause = new Promise<boolean>((resolve) => (resume = resolve));
       const all = { from: 0, to: 0xffffffff, maxKeys: Infinity };
-      const walks = nodes.map((node) => node.keys(0, all, () => pause));
+      const walks = nodes.map(async (node) => node.keys(0, all, () => pause));
       await ask(...added.map((name, at) => (at === 0 ? `SADD ${name} member` : `SET ${name} v`)));
       for (const name of added) live.add(name);
       resume(false);

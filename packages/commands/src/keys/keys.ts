@@ -1,5 +1,7 @@
 /** KEYS, DBSIZE and RANDOMKEY: commands about all keys of a database. */
+import { type EagerSteps, runEagerly, waitFor } from '@torc/base/eager';
 import { Glob } from '@torc/base/glob';
+import { copyToSlab } from '@torc/base/slab';
 import type { NodeLimits } from '@torc/node/limits';
 import type { KeyVisitor } from '@torc/node/store/key-walk';
 import type { RingPositionRange } from '@torc/wire/peer/listing-messages';
@@ -17,7 +19,7 @@ import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { isHiddenByOwnWrite, keysCreatedByOwnWrites, SCAN_FAILED_ERROR } from './listing-overlay.ts';
 import { positionsMatching } from './pattern-positions.ts';
-import { collectAclReadableKeys, defineAsyncCommandHandlers, forEachAclReadableKey } from './walk.ts';
+import { collectAclReadableKeys, defineEagerCommandHandlers, forEachAclReadableKey } from './walk.ts';
 import { keyListerForCurrentTransaction, aclReadableKeyFilter, defineWholeDatabaseHandlers } from './whole-database.ts';
 
 const keys: CommandTableRow = {
@@ -30,11 +32,11 @@ const keys: CommandTableRow = {
   complexity: 'O(N)',
   syntax: 'pattern:pattern',
   scansRing: true,
-  ...defineAsyncCommandHandlers(async (call) => {
+  ...defineEagerCommandHandlers(function* (call) {
     const matches = new Matches(call);
-    if (call.origin.crossSlot !== undefined) return listForScript(call, matches);
-    const ordered = prefersNameOrder(call, matches.prefix) ? await listInNameOrder(call, matches) : undefined;
-    return ordered ?? (await collectAclReadableKeys(call, matches.scope, matches)) ?? matches.render;
+    if (call.origin.crossSlot !== undefined) return yield* listForScript(call, matches);
+    const ordered = prefersNameOrder(call, matches.prefix) ? yield* waitFor(listInNameOrder(call, matches)) : undefined;
+    return ordered ?? (yield* collectAclReadableKeys(call, matches.scope, matches)) ?? matches.render;
   }),
   ...defineWholeDatabaseHandlers(function* (call): TimeSlicedSteps {
     const matches = new Matches(call);
@@ -103,12 +105,12 @@ async function listInNameOrder(call: Call, matches: Matches): Promise<ReplyRende
   return undefined;
 }
 
-async function listForScript(call: Call, matches: Matches): Promise<ReplyRenderer> {
+function* listForScript(call: Call, matches: Matches): EagerSteps<ReplyRenderer> {
   const isVisible = aclReadableKeyFilter(call) ?? (() => true);
   const add: KeyFilter = (bytes, start, end) =>
     !isHiddenByOwnWrite(call, bytes.subarray(start, end)) && matches.add(bytes, start, end);
   const scope = { ...matches.scope, ignoresKeyScope: true };
-  const failed = await collectAclReadableKeys(call, scope, { add, reset: matches.reset }, isVisible);
+  const failed = yield* collectAclReadableKeys(call, scope, { add, reset: matches.reset }, isVisible);
   if (failed !== undefined) throw new TorcLimitError(SCAN_FAILED_ERROR);
   for (const key of keysCreatedByOwnWrites(call)) if (isVisible(key, 0, key.length)) matches.add(key, 0, key.length);
   if (matches.error !== undefined) throw new TorcLimitError(matches.error);
@@ -137,7 +139,7 @@ const dbsize: CommandTableRow = {
     if (reply !== undefined) return (into) => into.raw(reply);
     const count = await ring.countKeys({ bucket: db, level: scanConsistencyLevelOf(call), isWanted });
     if (typeof count === 'number') return (into) => into.integer(count);
-    return count.code === 'unsupported' ? countByScan(call) : renderRejectedRequest(count);
+    return count.code === 'unsupported' ? runEagerly(countByScan(call)) : renderRejectedRequest(count);
   },
 };
 
@@ -146,14 +148,14 @@ function* countKeys(call: Call): TimeSlicedSteps {
 }
 
 /** Needed until the keys of a large flush have been freed. */
-async function countByScan(call: Call): Promise<ReplyRenderer> {
+function* countByScan(call: Call): EagerSteps<ReplyRenderer> {
   let count = 0;
   const add = (): boolean => {
     count += 1;
     return false;
   };
   // Count all keys regardless of the user's ACL, as a standalone node does.
-  const failed = await collectAclReadableKeys(call, {}, { add, reset: () => (count = 0) }, () => true);
+  const failed = yield* collectAclReadableKeys(call, {}, { add, reset: () => (count = 0) }, () => true);
   return failed ?? ((reply) => reply.integer(count));
 }
 
@@ -170,13 +172,13 @@ const randomkey: CommandTableRow = {
   since: '1.0.0',
   summary: 'Returns a random key from the database.',
   // Keys are not chosen with equal probability, because that would require a full scan.
-  ...defineAsyncCommandHandlers(async (call) => {
+  ...defineEagerCommandHandlers(function* (call) {
     const pick = new RandomPick(call);
-    let failed = await forEachAclReadableKey(call, { from: pick.from }, pick.visit);
-    if (pick.key === undefined) failed ??= await forEachAclReadableKey(call, {}, pick.visit);
+    let failed = yield* forEachAclReadableKey(call, { from: pick.from }, pick.visit);
+    if (pick.key === undefined) failed ??= yield* forEachAclReadableKey(call, {}, pick.visit);
     // A key that is being renamed can evade the pages of a ring's scan, but not a snapshot.
     if (pick.key === undefined && call.ringHost !== undefined && isInOnePartition(call.ringHost, call.db, {}))
-      failed ??= await collectAclReadableKeys(call, {}, { add: pick.visit, reset: () => (pick.key = undefined) });
+      failed ??= yield* collectAclReadableKeys(call, {}, { add: pick.visit, reset: () => (pick.key = undefined) });
     return failed ?? ((reply) => reply.value(pick.key ?? null));
   }),
   ...defineWholeDatabaseHandlers(function* (call): TimeSlicedSteps {
@@ -200,7 +202,7 @@ class RandomPick {
 
   /** Returns true if the search can stop. */
   readonly visit: KeyFilter = (bytes, start, end) => {
-    if (this.#passing >= 0) this.key = bytes.slice(start, end);
+    if (this.#passing >= 0) this.key = copyToSlab(bytes, start, end);
     this.#passing -= 1;
     return this.#passing < 0;
   };

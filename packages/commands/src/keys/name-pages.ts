@@ -1,4 +1,5 @@
 /** Reads keys in name order, on a standalone node and on a ring (`docs/internals/key-index.md`). */
+import { type EagerSteps, runEagerly, waitFor } from '@torc/base/eager';
 import { Glob } from '@torc/base/glob';
 import type { ValueType } from '@torc/base/record/value-type';
 import { NAME_PAGE_ENTRIES, type NamePage, namePageCollector, type NameWalkFailure } from '@torc/node/store/name-walk';
@@ -41,7 +42,7 @@ export interface NamePageOptions extends PrefixListing {
   readonly indexWaitMs?: number;
 }
 
-export async function readNamePage(call: Call, options: NamePageOptions): Promise<NamePage | RejectedOutcome> {
+export function* readNamePage(call: Call, options: NamePageOptions): EagerSteps<NamePage | RejectedOutcome> {
   const { db, node, ringHost } = call;
   const { prefix, range, count, type, isWanted } = options;
   // The live page is read-only, so it must not start an index on a member that has none.
@@ -49,11 +50,13 @@ export async function readNamePage(call: Call, options: NamePageOptions): Promis
   const positions = positionsOfPrefix(prefix);
   if (ringHost !== undefined) {
     const level = scanConsistencyLevelOf(call);
-    return ringHost.ring.names({ bucket: db, ...positions, level, range, count, type, isWanted, indexWaitMs });
+    return yield* waitFor(
+      ringHost.ring.names({ bucket: db, ...positions, level, range, count, type, isWanted, indexWaitMs }),
+    );
   }
   const keys: Uint8Array[] = [];
   const walk = { db, positions: [positions], range, type, indexWaitMs, maxEntries: NAME_PAGE_ENTRIES };
-  const end = await node.names(walk, namePageCollector(keys, count));
+  const end = yield* waitFor(node.names(walk, namePageCollector(keys, count)));
   return 'failure' in end ? rejectedOutcome(REJECTION_CODES[end.failure], end.text) : { keys, last: end.last };
 }
 
@@ -95,7 +98,7 @@ export async function collectKeysOfPrefix(
   for (const endMs = ringHost.ring.monotonicMs() + MAX_WALK_MS; ;) {
     const page =
       interruptionOfWalk(call, ringHost.ring, endMs) ??
-      (await readNamePage(call, { prefix, isWanted, range, count: 4 * PAGE_KEYS }));
+      (await runEagerly(readNamePage(call, { prefix, isWanted, range, count: 4 * PAGE_KEYS })));
     if ('outcome' in page) return page;
     if (page.keys.some(visit) || page.last === undefined) return undefined;
     range = nameRangeAfter(range, page.last);
@@ -112,7 +115,7 @@ export async function readWholePrefix(
   let keys: readonly Uint8Array[] = [];
   const limit = Math.min(maxKeys, WHOLE_PREFIX.keys);
   for (let pages = 0, bytes = 0; pages < WHOLE_PREFIX.pages && keys.length < limit; pages += 1) {
-    const page = await readNamePage(call, { ...listing, range, count: limit - keys.length });
+    const page = await runEagerly(readNamePage(call, { ...listing, range, count: limit - keys.length }));
     // A page needs all partitions, whereas a scan advances up to the first one that is unavailable.
     if ('outcome' in page) return page.code === 'unsupported' || page.code === 'unavailable' ? undefined : page;
     keys = keys.concat(page.keys);

@@ -10,7 +10,7 @@ import { renderError, renderRejectedRequest } from '../render.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { type NamePageOptions, readNamePage } from './name-pages.ts';
 import { valueTypeArg } from './scan.ts';
-import { defineAsyncCommandHandlers } from './walk.ts';
+import { defineEagerCommandHandlers } from './walk.ts';
 
 export const DEFAULT_KEYS_PER_RANGE_PAGE = 100;
 export const MAX_KEYS_PER_RANGE_PAGE = 10_000;
@@ -35,10 +35,10 @@ export const torcRange: CommandTableRow = {
   complexity: 'O(T + N) with T tables and N stored keys in the page, deleted ones included',
   syntax: 'prefix [MIN min] [MAX max] [REV] [COUNT count:integer] [TYPE type] [NOWAIT]',
   prefixAt: 1,
-  ...defineAsyncCommandHandlers(async (call) => {
+  ...defineEagerCommandHandlers(function* (call) {
     const asked = parse(call);
     if (typeof asked === 'string') return renderError(asked);
-    const page = isEmptyNameRange(asked.range) ? { keys: [], last: undefined } : await readNamePage(call, asked);
+    const page = isEmptyNameRange(asked.range) ? { keys: [], last: undefined } : yield* readNamePage(call, asked);
     if ('outcome' in page) return renderRejectedRequest(page);
     const next = page.last === undefined ? null : concatBytes([EXCLUSIVE, page.last]);
     return (reply) => reply.value([next, [...page.keys]]);

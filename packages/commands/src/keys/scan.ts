@@ -1,5 +1,6 @@
 /** SCAN: returns a page of keys and the cursor of the next page. */
 import { assert } from '@torc/base/assert';
+import { type EagerSteps, waitFor } from '@torc/base/eager';
 import { Glob } from '@torc/base/glob';
 import { COLLECTION_PAGE_VALUE_TYPE, TYPE_NAMES, type ValueType } from '@torc/base/record/value-type';
 import { copyToSlab } from '@torc/base/slab';
@@ -20,7 +21,7 @@ import { isHiddenByOwnWrite, keysCreatedByOwnWrites, SCAN_FAILED_ERROR } from '.
 import { prefersNameOrder, readWholePrefix } from './name-pages.ts';
 import { positionsMatching } from './pattern-positions.ts';
 import { type KeysPage, ScanPageBuilder, type ScanPageOptions } from './scan-page-builder.ts';
-import { defineAsyncCommandHandlers } from './walk.ts';
+import { defineEagerCommandHandlers } from './walk.ts';
 import { keyListerForCurrentTransaction, aclReadableKeyFilter, defineWholeDatabaseHandlers } from './whole-database.ts';
 
 interface ScanOptions {
@@ -55,7 +56,7 @@ export const scan: CommandTableRow = {
   summary: 'Returns a page of the keys in the database, and the cursor for the next page.',
   syntax: 'cursor:integer [MATCH pattern:pattern] [COUNT count:integer] [TYPE type]',
   scansRing: true,
-  ...defineAsyncCommandHandlers((call) => scanPage(call, false)),
+  ...defineEagerCommandHandlers((call) => scanPage(call, false)),
   ...defineWholeDatabaseHandlers(scanInTransaction),
 };
 
@@ -67,14 +68,14 @@ export const torcScan: CommandTableRow = {
   tips: ['nondeterministic_output'],
   since: '0.2.0',
   summary: 'Like SCAN, but covers the whole ring even with `--key-scope node`, and fails rather than repeat a key.',
-  ...defineAsyncCommandHandlers((call) => scanPage(call, true)),
+  ...defineEagerCommandHandlers((call) => scanPage(call, true)),
 };
 
 /**
  * An exact scan covers the whole ring, and returns no key twice. Its cursors are full ones, because a member of
  * release 0.6 would repeat keys after a relative one.
  */
-async function scanPage(call: Call, isExact: boolean): Promise<ReplyRenderer> {
+function* scanPage(call: Call, isExact: boolean): EagerSteps<ReplyRenderer> {
   const asked = parse(call);
   if (typeof asked === 'string') return renderError(asked);
   // No page has a cursor above 2^53. Redis accepts one, so SCAN treats it as the end.
@@ -82,13 +83,15 @@ async function scanPage(call: Call, isExact: boolean): Promise<ReplyRenderer> {
   const { db, ringHost } = call;
   const reply = new ScanReply(call, asked, { mayBeShort: !isExact, isLocal: ringHost === undefined });
   const { builder } = reply;
-  const ordered = mayUseNameOrder(call, asked, builder) ? await pageOfPrefix(call, asked, builder, isExact) : undefined;
+  const ordered = mayUseNameOrder(call, asked, builder)
+    ? yield* waitFor(pageOfPrefix(call, asked, builder, isExact))
+    : undefined;
   if (ordered !== undefined) return ordered;
-  if (ringHost !== undefined) return scanRing(call, ringHost, asked, reply, isExact);
+  if (ringHost !== undefined) return yield* waitFor(scanRing(call, ringHost, asked, reply, isExact));
   if (isExact && call.server.scanCursors.isForgotten(db, builder.cursor)) return renderError(FORGOTTEN_CURSOR);
   for (;;) {
     const read = new LocalRead(asked);
-    const end = await call.node.keys(db, localRange(call, asked, builder), read.visit);
+    const end = yield* waitFor(call.node.keys(db, localRange(call, asked, builder), read.visit));
     const examined = call.session.closing ? Infinity : read.examined;
     const page = builder.add({ cursor: cursorAfter(call, end), keys: read.keys }, examined);
     if (page !== undefined) return reply.endingWith(page);
@@ -193,7 +196,12 @@ class ScanReply {
 }
 
 function render({ cursor, keys }: KeysPage): ReplyRenderer {
-  return (reply) => reply.value([String(cursor), [...keys]]);
+  return (reply) => {
+    reply.array(2);
+    reply.text(String(cursor));
+    reply.array(keys.length);
+    for (const key of keys) reply.bulk(key, 0, key.length);
+  };
 }
 
 function isWanted({ glob, isVisible }: ScanOptions, bytes: Uint8Array, start: number, end: number): boolean {

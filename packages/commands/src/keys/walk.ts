@@ -1,4 +1,5 @@
 /** Iterates over the keys of a database, on a standalone node and on a ring. */
+import { type EagerSteps, runEagerly, waitFor } from '@torc/base/eager';
 import type { KeyFilter } from '../acl/rights.ts';
 import type { Call, ServicesForCommands } from '../call.ts';
 import { renderRejectedRequest, type ReplyRenderer } from '../render.ts';
@@ -30,26 +31,36 @@ export function defineAsyncCommandHandlers<Server extends ServicesForCommands = 
   };
 }
 
+/** Like `defineAsyncCommandHandlers`. If `steps` does not wait, the connection's next command runs at once. */
+export function defineEagerCommandHandlers(
+  steps: (call: Call) => EagerSteps<ReplyRenderer>,
+): ReturnType<typeof defineAsyncCommandHandlers<ServicesForCommands>> {
+  return {
+    ...defineAsyncCommandHandlers(async (call) => runEagerly(steps(call))),
+    begin: (call) => runEagerly(steps(call)),
+  };
+}
+
 /**
  * Visits the keys that the user may read, in ring order, until `visitor` returns true. A key's bytes are valid only
- * during the callback. Resolves with an error reply if the scan fails.
+ * during the callback. Returns an error reply if the scan fails.
  */
-export async function forEachAclReadableKey(
+export function* forEachAclReadableKey(
   call: Call,
   { from = 0, to = MAX_RING_POSITION, ignoresKeyScope = false }: KeyWalkScope,
   visitor: KeyFilter,
   isVisible: KeyFilter | undefined = call.session.visibleKeys(call.db),
-): Promise<ReplyRenderer | undefined> {
+): EagerSteps<ReplyRenderer | undefined> {
   const { db, ringHost, node } = call;
   const visit: KeyFilter = isVisible === undefined ? visitor : (...key) => isVisible(...key) && visitor(...key);
   if (ringHost === undefined) {
-    await node.keys(db, { from, to, maxKeys: Infinity }, (key) => visit(key.bytes, key.start, key.end));
+    yield* waitFor(node.keys(db, { from, to, maxKeys: Infinity }, (key) => visit(key.bytes, key.start, key.end)));
     return undefined;
   }
   const take = (keys: readonly Uint8Array[]): boolean => keys.some((key) => visit(key, 0, key.length));
   const isWanted = ignoresKeyScope ? undefined : keyFilterForSlotsLedByThisNode(ringHost, db);
   const level = scanConsistencyLevelOf(call);
-  const failed = await scanRingKeys(call, ringHost.ring, { db, level, from, to, isWanted, take });
+  const failed = yield* waitFor(scanRingKeys(call, ringHost.ring, { db, level, from, to, isWanted, take }));
   return failed && renderRejectedRequest(failed);
 }
 
@@ -57,18 +68,18 @@ export async function forEachAclReadableKey(
  * Like `forEachAclReadableKey`, but the keys come from one snapshot if they are in one partition, as those of an
  * unsharded database or of a hash tag are.
  */
-export async function collectAclReadableKeys(
+export function* collectAclReadableKeys(
   call: Call,
   scope: CollectionScope,
   collector: KeyCollector,
   isVisible: KeyFilter | undefined = call.session.visibleKeys(call.db),
-): Promise<ReplyRenderer | undefined> {
+): EagerSteps<ReplyRenderer | undefined> {
   const { db, ringHost } = call;
   if (ringHost !== undefined && isInOnePartition(ringHost, db, scope)) {
     const add: KeyFilter = (...key) => isVisible?.(...key) !== false && collector.add(...key);
-    const failed = await collectRingSnapshot(call, ringHost, scope, { add, reset: collector.reset });
+    const failed = yield* waitFor(collectRingSnapshot(call, ringHost, scope, { add, reset: collector.reset }));
     if (failed?.code !== 'unsupported') return failed && renderRejectedRequest(failed);
     collector.reset();
   }
-  return forEachAclReadableKey(call, scope, collector.add, isVisible);
+  return yield* forEachAclReadableKey(call, scope, collector.add, isVisible);
 }

@@ -5,6 +5,7 @@
  * starts right after the last key of the previous page. A key that exists during the whole scan is therefore returned
  * exactly once. A key that is added or deleted during the scan may or may not be returned.
  */
+import { type EagerSteps, waitFor } from '@torc/base/eager';
 import { isSoleTombstone, winningSiblingIsTombstone, winningSiblingType } from '@torc/base/record/encoded-record';
 import { type ValueType, visibleTypeOf } from '@torc/base/record/value-type';
 import type { Engine } from '@torc/storage/engine';
@@ -51,13 +52,13 @@ export type KeyVisitor = (key: EngineKey, type: ValueType) => boolean;
 /** Like `KeyVisitor`. A promise pauses the walk, which keeps its snapshot meanwhile. */
 export type PausingKeyVisitor = (key: EngineKey, type: ValueType) => boolean | Promise<boolean>;
 
-export async function walkKeys(
+export function* walkKeys(
   engine: Engine,
   bucket: number,
   options: KeyWalkOptions,
   isLive: (walk: RecordWalk) => boolean,
   visit: PausingKeyVisitor,
-): Promise<NextScanPageStart> {
+): EagerSteps<NextScanPageStart> {
   const { from, to, afterKey, maxKeys, onExpired } = options;
   const snapshot = engine.snapshots.takeForListing();
   try {
@@ -66,7 +67,7 @@ export async function walkKeys(
     const maxDead = Math.max(maxKeys, MAX_DEAD_RECORDS_PER_PAGE);
     let [live, dead] = [0, 0];
     let last = from;
-    for (let more = await walk.begin(place); more; more = walk.nextNow() ?? (await walk.next())) {
+    for (let more = yield* waitFor(walk.begin(place)); more; more = walk.nextNow() ?? (yield* waitFor(walk.next()))) {
       const { position } = walk.key;
       if ((live >= maxKeys || dead >= maxDead) && position !== last) return { nextPosition: position };
       last = position;
@@ -76,10 +77,10 @@ export async function walkKeys(
       if (!hasValue && !winningSiblingIsTombstone(walk.recordBytes, walk.recordStart)) onExpired?.(walk.key);
       const verdict =
         hasValue && visit(walk.key, visibleTypeOf(winningSiblingType(walk.recordBytes, walk.recordStart)));
-      const wantsNoMore = typeof verdict === 'boolean' ? verdict : await verdict;
+      const wantsNoMore = typeof verdict === 'boolean' ? verdict : yield* waitFor(verdict);
       if (wantsNoMore || Math.max(live - maxKeys, dead - maxDead) >= maxOvershootOf(from, to))
         return { place: walk.place() };
-      if ((live + dead) % PAUSE_EVERY === 0) await engine.pause();
+      if ((live + dead) % PAUSE_EVERY === 0) yield engine.pause();
     }
     return undefined;
   } finally {

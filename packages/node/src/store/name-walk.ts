@@ -3,6 +3,7 @@
  * Keys of more than one position need the database's index, for which a walk can wait. While its files cannot be
  * written, such a walk waits for a window instead.
  */
+import { type EagerSteps, waitFor } from '@torc/base/eager';
 import { DamageError } from '@torc/base/errors';
 import type { Clock } from '@torc/base/ports/clock';
 import { siblingCount, winningSiblingIsTombstone, winningSiblingType } from '@torc/base/record/encoded-record';
@@ -91,11 +92,11 @@ export function namePageCollector(keys: Uint8Array[], maxKeys: number): NameVisi
 }
 
 /** Throws a `DamageError` if a table cannot be read. An unreadable name file is replaced, and the walk continues. */
-export async function walkNames(
+export function* walkNames(
   host: NameWalkHost,
   options: NameWalkOptions,
   visit: NameVisitor,
-): Promise<NameWalkEnd | NameWalkFailure> {
+): EagerSteps<NameWalkEnd | NameWalkFailure> {
   const { clock, engine, keyLocks } = host;
   const { db, indexWaitMs } = options;
   const untilMs = clock.monotonicMs() + (indexWaitMs ?? 0);
@@ -112,14 +113,14 @@ export async function walkNames(
   };
   if (indexWaitMs !== undefined && solePositionOf(options) === undefined) engine.parts.keyIndex.start(db);
   for (;;) {
-    for (let flush; (flush = keyLocks.barrierOf(db)) !== undefined;) await flush.waited;
+    for (let flush; (flush = keyLocks.barrierOf(db)) !== undefined;) yield flush.waited;
     host.requireRunning();
     const { failure, window } = sourceOfNames(host, { ...options, range });
-    const end = failure === undefined ? await walkSnapshot(host, { ...options, range }, window, visitOnce) : undefined;
+    const end = failure === undefined ? yield* walkSnapshot(host, { ...options, range }, window, visitOnce) : undefined;
     if (end !== undefined || last !== undefined) return end ?? { last };
     if (failure !== undefined && (failure.failure !== 'building' || clock.monotonicMs() >= untilMs)) return failure;
     if (options.needsOneSnapshot === true) return { failure: 'no-index', text: 'a file of the key index was lost' };
-    await sleep(clock, INDEX_POLL_MS);
+    yield sleep(clock, INDEX_POLL_MS);
   }
 }
 
@@ -152,19 +153,19 @@ function sourceOfNames(
   };
 }
 
-/** Resolves to `undefined` if a name file was lost. The snapshot is taken before this returns. */
-async function walkSnapshot(
+/** Returns `undefined` if a name file was lost. The snapshot is taken before the first wait. */
+function* walkSnapshot(
   host: NameWalkHost,
   options: NameWalkOptions,
   window: NameWindow | undefined,
   visit: NameVisitor,
-): Promise<NameWalkEnd | NameWalkFailure | undefined> {
+): EagerSteps<NameWalkEnd | NameWalkFailure | undefined> {
   const { range } = options;
   const snapshot = host.engine.snapshots.takeForListing(range.isReverse, namedKeysOf(options));
   const cursor = NameCursor.open(host.engine.parts, snapshot, options, range, window);
   try {
     if (options.mayRead?.() === false) return { failure: 'refused', text: 'this node cannot serve the partition' };
-    return cursor && (await walkCursor(host, { snapshot, cursor }, options, visit));
+    return cursor && (yield* walkCursor(host, { snapshot, cursor }, options, visit));
   } catch (error) {
     if (cursor?.discardUnreadableFile(error) !== true) throw error;
     return undefined;
@@ -174,19 +175,19 @@ async function walkSnapshot(
   }
 }
 
-async function walkCursor(
+function* walkCursor(
   host: NameWalkHost,
   { snapshot, cursor }: { readonly snapshot: Snapshot; readonly cursor: NameCursor },
   { type, maxEntries, onExpired }: NameWalkOptions,
   visit: NameVisitor,
-): Promise<NameWalkEnd> {
+): EagerSteps<NameWalkEnd> {
   const { key, header } = cursor;
   const wallMs = host.wallMs();
   let last: Uint8Array | undefined;
   for (let nameBytes = 0, pausedAt = 0, expired = 0; ;) {
     const code = cursor.next();
     if (code === CURSOR_NEEDS_DISK_READ) {
-      await host.engine.provide(cursor);
+      yield host.engine.provide(cursor);
       host.requireRunning();
       continue;
     }
@@ -197,13 +198,13 @@ async function walkCursor(
     if (type === undefined || type === visibleTypeOf(winningSiblingType(header, 0))) {
       const isLive =
         host.isWinnerLive(header, wallMs) ||
-        (siblingCount(header, 0) > 1 && (await hasLiveSibling(host, snapshot, key, wallMs)));
+        (siblingCount(header, 0) > 1 && (yield* waitFor(hasLiveSibling(host, snapshot, key, wallMs))));
       if (isLive) {
         const verdict = visit(key.bytes.slice(key.start, key.end));
-        isFull = (typeof verdict === 'boolean' ? verdict : await verdict) || isFull;
+        isFull = (typeof verdict === 'boolean' ? verdict : yield* waitFor(verdict)) || isFull;
       } else if (onExpired !== undefined && !winningSiblingIsTombstone(header, 0)) {
         expired += 1;
-        await onExpired(key);
+        yield onExpired(key);
       }
     }
     if (isFull) last = key.bytes.slice(key.start, key.end);
@@ -211,7 +212,7 @@ async function walkCursor(
     const work = cursor.entries + expired * EXPIRY_ENTRIES + nameBytes / ENTRY_BYTES;
     if (work - pausedAt < PAUSE_EVERY) continue;
     pausedAt = work;
-    await host.engine.pause();
+    yield host.engine.pause();
     host.requireRunning();
   }
 }

@@ -1,5 +1,5 @@
 /** An asynchronous iterator over the records of a snapshot, used by scans, transfers and checks. */
-import { compareBytes } from '@torc/base/bytes';
+import { type MaybePromise } from '@torc/base/eager';
 import { CodecError, DamageError } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
 import { isSoleTombstone } from '@torc/base/record/encoded-record';
@@ -53,26 +53,26 @@ export class RecordWalk {
   }
 
   /** Moves to the first record, or the first one after `after`. Returns whether there is one. */
-  async begin(after?: ScanResumePoint): Promise<boolean> {
+  begin(after?: ScanResumePoint): MaybePromise<boolean> {
     const { from } = this.#range;
     if (after === undefined) return this.seek(from);
-    const place = new Uint8Array(KEY_PREFIX_BYTES + after.key.length);
-    writeKeyPrefix(place, 0, ((from[0] ?? 0) << 8) | (from[1] ?? 0), after.position);
-    place.set(after.key, KEY_PREFIX_BYTES);
-    const found = await this.seek(place);
-    const { keyBytes, keyStart, keyEnd } = this.cursor;
-    if (!found || compareBytes(keyBytes, keyStart, keyEnd, place, 0, place.length) > 0) return found;
-    return this.next();
+    // A key followed by a zero byte is the lowest one above it.
+    const successor = new Uint8Array(KEY_PREFIX_BYTES + after.key.length + 1);
+    writeKeyPrefix(successor, 0, ((from[0] ?? 0) << 8) | (from[1] ?? 0), after.position);
+    successor.set(after.key, KEY_PREFIX_BYTES);
+    return this.seek(successor);
   }
 
   /** Moves to the first record at or after an engine key. */
-  seek(key: Uint8Array): Promise<boolean> {
+  seek(key: Uint8Array): MaybePromise<boolean> {
     this.#deletedKeys?.endRun();
-    return this.#settle(() => this.cursor.seek(key, 0, key.length));
+    const seek = (): CursorResultCode => this.cursor.seek(key, 0, key.length);
+    const code = seek();
+    return code === CURSOR_NEEDS_DISK_READ ? this.#settle(code, seek) : this.#arrive(code);
   }
 
-  next(): Promise<boolean> {
-    return this.#settle(() => this.#step());
+  async next(): Promise<boolean> {
+    return await this.#settle(this.#step(), () => this.#step());
   }
 
   /** Like `next`, but synchronous. Returns `undefined` if a disk read is needed: call `next` in that case. */
@@ -110,9 +110,8 @@ export class RecordWalk {
     return to === undefined ? this.cursor.next() : this.cursor.seek(to, 0, to.length);
   }
 
-  async #settle(call: () => CursorResultCode): Promise<boolean> {
-    for (;;) {
-      const code = call();
+  async #settle(first: CursorResultCode, repeat: () => CursorResultCode): Promise<boolean> {
+    for (let code = first; ; code = repeat()) {
       if (code !== CURSOR_NEEDS_DISK_READ) return this.#arrive(code);
       const { wants } = this.cursor;
       if (wants !== undefined && this.#scanBlocks !== undefined && (await this.#scanBlocks.load(wants))) continue;

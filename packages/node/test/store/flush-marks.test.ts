@@ -33,7 +33,11 @@ function flush({ node, scheduler }: NodeWorld): Promise<boolean> {
 async function countValues({ node, scheduler }: NodeWorld, snapshot: Snapshot): Promise<number> {
   const walk = new RecordWalk(node.engine, snapshot, keyRangeOfBucket(0));
   let count = 0;
-  for (let more = await scheduler.settle(walk.begin()); more; more = await scheduler.settle(walk.next()))
+  for (
+    let more = await scheduler.settle(Promise.resolve(walk.begin()));
+    more;
+    more = await scheduler.settle(walk.next())
+  )
     count += Number(!winningSiblingIsTombstone(walk.recordBytes, walk.recordStart));
   snapshot.close();
   return count;

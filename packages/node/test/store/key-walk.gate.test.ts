@@ -25,7 +25,7 @@ async function walkAll(world: NodeWorld, maxKeys: number, between: () => void = 
       shown += 1;
       return false;
     });
-    const end: NextScanPageStart = await world.scheduler.settle(page);
+    const end: NextScanPageStart = await world.scheduler.settle(Promise.resolve(page));
     largest = Math.max(largest, shown);
     if (end === undefined) return { keys, largest };
     if ('place' in end) {
@@ -96,7 +96,7 @@ for (const [where, prefix] of [
       const page = world.node.keys(0, { from: 0, to: LAST_POSITION, maxKeys: 10 }, () =>
         assert.fail('nothing is alive'),
       );
-      return world.scheduler.settle(page);
+      return world.scheduler.settle(Promise.resolve(page));
     };
     assert.equal(await pageAfterDeleting(0, MAX_DEAD_RECORDS_PER_PAGE), undefined);
     world.node.engine.parts.deletedRanges.clear();
@@ -109,7 +109,7 @@ test('a scan page ends right after the key for which the visitor returns true', 
   const { world } = await filled(false);
   let shown = 0;
   const page = world.node.keys(0, { from: 0, to: LAST_POSITION, maxKeys: Infinity }, () => (shown += 1) === 3);
-  const end = await world.scheduler.settle(page);
+  const end = await world.scheduler.settle(Promise.resolve(page));
   assert.equal(shown, 3);
   assert.ok(end !== undefined && 'place' in end);
 });

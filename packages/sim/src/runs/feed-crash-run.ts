@@ -104,7 +104,7 @@ class FeedCrashRun {
       stored.push(latin1Text(bytes.subarray(start, end)));
       return false;
     });
-    await this.#settle(walk);
+    await this.#settle(Promise.resolve(walk));
     if (stored.sort().join() === this.#named.toSorted().join()) return undefined;
     return `the node has ${stored.length} keys, but the feed has named ${this.#named.length}`;
   }

@@ -38,7 +38,7 @@ export class SnapshotScanChecker {
     for (let left = entries; left > 0 && !this.#ended; left -= 1) {
       const more = this.#begun
         ? (this.#walk.nextNow() ?? (await settle(this.#walk.next())))
-        : await settle(this.#walk.begin());
+        : await settle(Promise.resolve(this.#walk.begin()));
       this.#begun = true;
       if (more) this.#checkEntry();
       else this.#ended = true;

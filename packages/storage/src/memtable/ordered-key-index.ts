@@ -18,6 +18,8 @@ interface KeysByName {
   readonly keys: LazilySortedKeys;
   /** The number of keys that have been copied from each part. */
   readonly copied: Uint32Array;
+  /** The value of `OrderedKeyIndex.#edits` at the last copy. */
+  edits: number;
 }
 
 export class OrderedKeyIndex {
@@ -29,6 +31,8 @@ export class OrderedKeyIndex {
   readonly #arena: Arena;
   readonly #parts = new Map<number, Parts>();
   readonly #byName = new Map<number, KeysByName>();
+  /** Counts the calls of `at`, which precede each change of a part. */
+  #edits = 0;
   #lastBucket = -1;
   #last: Parts = [];
 
@@ -38,6 +42,7 @@ export class OrderedKeyIndex {
 
   /** Returns the keys of the part that contains a position. The part is created if necessary. */
   at(bucket: number, position: number): LazilySortedKeys {
+    this.#edits += 1;
     if (bucket !== this.#lastBucket) this.#selectBucket(bucket);
     return (this.#last[position >>> (32 - PART_BITS)] ??= new LazilySortedKeys(this.#arena));
   }
@@ -58,9 +63,12 @@ export class OrderedKeyIndex {
     const byName = this.#byName.get(bucket) ?? {
       keys: new LazilySortedKeys(this.#arena, 'name'),
       copied: new Uint32Array(parts.length),
+      edits: -1,
     };
     this.#byName.set(bucket, byName);
     const { keys, copied } = byName;
+    if (byName.edits === this.#edits) return keys;
+    byName.edits = this.#edits;
     for (let n = 0; n < parts.length; n += 1) {
       const part = parts[n];
       if (part === undefined) continue;

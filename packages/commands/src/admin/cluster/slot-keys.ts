@@ -2,11 +2,12 @@
  * CLUSTER COUNTKEYSINSLOT and GETKEYSINSLOT. A slot's keys are stored contiguously, because keys are sorted by their
  * hash ring position, whose top bits are the slot.
  */
+import type { EagerSteps } from '@torc/base/eager';
 import { SLOT_COUNT } from '@torc/base/position';
 import type { ReplyValue } from '@torc/wire/resp/reply-buffer';
 import { NOT_AN_INTEGER } from '../../args.ts';
 import type { Call } from '../../call.ts';
-import { collectAclReadableKeys, defineAsyncCommandHandlers } from '../../keys/walk.ts';
+import { collectAclReadableKeys, defineEagerCommandHandlers } from '../../keys/walk.ts';
 import { renderError, type ReplyRenderer } from '../../render.ts';
 import { RING_POSITIONS_PER_SLOT } from '../../routing/slot-map.ts';
 import type { Subcommand } from '../../table/row.ts';
@@ -17,7 +18,7 @@ export const clusterCountkeysinslot: Subcommand = {
   syntax: 'slot:integer',
   timesAsyncWork: true,
   databases: (_args, db) => [db],
-  ...defineAsyncCommandHandlers((call) => keysOfSlot(call, MAX_KEYS, 'ERR Invalid slot', (keys) => keys.length)),
+  ...defineEagerCommandHandlers((call) => keysOfSlot(call, MAX_KEYS, 'ERR Invalid slot', (keys) => keys.length)),
 };
 
 export const clusterGetkeysinslot: Subcommand = {
@@ -27,7 +28,7 @@ export const clusterGetkeysinslot: Subcommand = {
   syntax: 'slot:integer count:integer',
   timesAsyncWork: true,
   databases: (_args, db) => [db],
-  ...defineAsyncCommandHandlers((call) =>
+  ...defineEagerCommandHandlers((call) =>
     keysOfSlot(call, call.int64(3), 'ERR Invalid slot or number of keys', (keys) => keys),
   ),
 };
@@ -37,12 +38,12 @@ const MAX_KEYS = 1_000_000;
 const MAX_BYTES: number = 64 * 1024 * 1024;
 
 /** Collects a limited number of keys of the slot in argument 2. */
-async function keysOfSlot(
+function* keysOfSlot(
   call: Call,
   maxKeys: Int64 | undefined,
   outOfRange: string,
   replyOf: (keys: Uint8Array[]) => ReplyValue,
-): Promise<ReplyRenderer> {
+): EagerSteps<ReplyRenderer> {
   const slot = call.int64(2);
   if (slot === undefined || maxKeys === undefined) return renderError(NOT_AN_INTEGER);
   if (slot < 0 || slot >= SLOT_COUNT || maxKeys < 0) return renderError(outOfRange);
@@ -50,7 +51,7 @@ async function keysOfSlot(
   const wanted = Math.min(MAX_KEYS, clampToSafeInteger(maxKeys));
   let found: Uint8Array[] = [];
   let foundBytes = 0;
-  const failed = await collectAclReadableKeys(
+  const failed = yield* collectAclReadableKeys(
     call,
     { from, to: from + RING_POSITIONS_PER_SLOT - 1, ignoresKeyScope: true },
     {
