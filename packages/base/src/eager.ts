@@ -10,13 +10,14 @@ export function* waitFor<Result>(result: MaybePromise<Result>): EagerSteps<Resul
   return result instanceof Promise ? ((yield result) as Result) : result;
 }
 
-/** Never throws: as in an async function, an exception becomes a rejected promise. */
+/** As in an async function, an error becomes a rejected promise. */
 export function runEagerly<Result>(steps: EagerSteps<Result>): MaybePromise<Result> {
   try {
     const step = steps.next();
     return step.done === true ? step.value : finish(steps, step.value);
   } catch (error) {
-    return Promise.reject(error as Error);
+    if (!(error instanceof Error)) throw error;
+    return Promise.reject(error);
   }
 }
 

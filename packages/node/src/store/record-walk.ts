@@ -1,5 +1,5 @@
 /** An asynchronous iterator over the records of a snapshot, used by scans, transfers and checks. */
-import { type MaybePromise } from '@torc/base/eager';
+import type { MaybePromise } from '@torc/base/eager';
 import { CodecError, DamageError } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
 import { isSoleTombstone } from '@torc/base/record/encoded-record';
@@ -68,11 +68,11 @@ export class RecordWalk {
     this.#deletedKeys?.endRun();
     const seek = (): CursorResultCode => this.cursor.seek(key, 0, key.length);
     const code = seek();
-    return code === CURSOR_NEEDS_DISK_READ ? this.#settle(code, seek) : this.#arrive(code);
+    return code === CURSOR_NEEDS_DISK_READ ? this.#settle(seek, code) : this.#arrive(code);
   }
 
-  async next(): Promise<boolean> {
-    return await this.#settle(this.#step(), () => this.#step());
+  next(): Promise<boolean> {
+    return this.#settle(() => this.#step());
   }
 
   /** Like `next`, but synchronous. Returns `undefined` if a disk read is needed: call `next` in that case. */
@@ -110,8 +110,9 @@ export class RecordWalk {
     return to === undefined ? this.cursor.next() : this.cursor.seek(to, 0, to.length);
   }
 
-  async #settle(first: CursorResultCode, repeat: () => CursorResultCode): Promise<boolean> {
-    for (let code = first; ; code = repeat()) {
+  /** `first` is the result of a call that has already been made. */
+  async #settle(call: () => CursorResultCode, first?: CursorResultCode): Promise<boolean> {
+    for (let code = first ?? call(); ; code = call()) {
       if (code !== CURSOR_NEEDS_DISK_READ) return this.#arrive(code);
       const { wants } = this.cursor;
       if (wants !== undefined && this.#scanBlocks !== undefined && (await this.#scanBlocks.load(wants))) continue;
