@@ -30,6 +30,11 @@ export class BufferPool {
     return buffer;
   }
 
+  /** Whether `take` would reuse a buffer of medium size. */
+  hasIdle(minBytes: number): boolean {
+    return (this.#idle[exponentOf(minBytes)]?.length ?? 0) > 0;
+  }
+
   /** Returns a buffer to the pool. The caller must not use it, or a view of it, afterwards. */
   give(buffer: Uint8Array): void {
     const { length } = buffer;

@@ -94,7 +94,10 @@ function start(
   }
   if (command.begin !== undefined) {
     const prepared = prepare(call, command, arrival);
-    if (typeof prepared === 'function') return runPrepared(call, command, { kind: 'run', result: prepared });
+    if (typeof prepared === 'function') {
+      call.node.turnBudget.checkClockNext();
+      return runPrepared(call, command, { kind: 'run', result: prepared });
+    }
     if (prepared !== undefined) return prepared;
   }
   try {

@@ -74,11 +74,16 @@ export class TurnBudget {
     return this.#runShare >= 1;
   }
 
+  /** Makes the next call of `mayGoOn` read the clock, after work whose duration does not follow from its size. */
+  checkClockNext(): void {
+    this.#steps = CHECK_EVERY;
+  }
+
   /** Counts a run that was not small. The next call of `mayGoOn` then reads the clock. */
   chargeRun(elapsedMs: number, units: number): void {
     if (this.#runShare === 0) this.#clock.onTurnEnd(() => this.#renewRunShare());
     this.#runShare += Math.max(elapsedMs / FULL_TURN_MS, units / FULL_TURN_UNITS);
-    this.#steps = CHECK_EVERY;
+    this.checkClockNext();
   }
 
   /**

@@ -73,11 +73,6 @@ export class ReplyBuffer {
   #keepBytes = KEEP_BYTES;
   /** A DataView of `bytes`, created on first use. */
   #words: DataView | undefined;
-  /**
-   * Large buffers that have been replaced, but that the socket is still sending from. The method `releaseLentBuffers`
-   * frees them once those writes have finished.
-   */
-  readonly #lent: Uint8Array[] = [];
   readonly #maxBytes: number;
 
   constructor(maxBytes: number = MAX_REPLY_BYTES) {
@@ -252,7 +247,8 @@ export class ReplyBuffer {
     const needed = this.end + length;
     if (needed <= this.bytes.length) return;
     // Several large values usually mean a pipeline of them, and each further step would copy them again.
-    const wanted = Math.max(2 * this.bytes.length, this.bytes.length > KEEP_BYTES ? LARGE_BUFFER_BYTES : 0);
+    const skipsSteps = this.bytes.length > KEEP_BYTES && pool.hasIdle(LARGE_BUFFER_BYTES);
+    const wanted = Math.max(2 * this.bytes.length, skipsSteps ? LARGE_BUFFER_BYTES : 0);
     // `bulk` checks the limit only when the array is full, so growth must stop at the limit.
     const capacity = Math.max(needed, needed <= this.#maxBytes ? Math.min(wanted, this.#maxBytes) : wanted);
     const larger = pool.take(capacity);
@@ -262,13 +258,9 @@ export class ReplyBuffer {
     this.#words = undefined;
   }
 
-  /**
-   * Frees the old buffers that `discard` kept alive because the socket was still sending from them. Call it once the
-   * socket has finished those writes.
-   */
-  releaseLentBuffers(): void {
-    for (const array of this.#lent) pool.give(array);
-    this.#lent.length = 0;
+  /** Takes back an array that was lent to a socket (see `discard`), once the socket's write has ended. */
+  static reuse(lent: Uint8Array): void {
+    pool.give(lent);
   }
 
   /**
@@ -280,10 +272,7 @@ export class ReplyBuffer {
     if (lent || (left === 0 && this.bytes.length > this.#keepBytes)) {
       const fresh = new Uint8Array(Math.max(FIRST_BYTES, left));
       copyBytes(this.bytes, count, this.end, fresh, 0);
-      if (this.bytes.length > KEEP_BYTES) {
-        if (lent) this.#lent.push(this.bytes);
-        else pool.give(this.bytes);
-      }
+      if (!lent) pool.give(this.bytes);
       this.bytes = fresh;
       this.#words = undefined;
     } else if (left > 0) {

@@ -148,6 +148,20 @@ describe('discarding the sent bytes of a reply buffer', () => {
     });
   }
 
+  test('gives a lent array to no other buffer until it has been returned', () => {
+    const filled = (): ReplyBuffer => {
+      const reply = new ReplyBuffer();
+      reply.text('x'.repeat(40_000));
+      return reply;
+    };
+    const reply = filled();
+    const { bytes } = reply;
+    reply.discard(reply.end, true);
+    assert.ok(filled().bytes !== bytes);
+    ReplyBuffer.reuse(bytes);
+    assert.ok(filled().bytes === bytes);
+  });
+
   test('releases an array above 32 KiB once everything is sent, and keeps a smaller one', () => {
     for (const [length, kept] of [
       [20_000, true],

@@ -10,7 +10,7 @@ import type { ReplyProgress } from '@torc/commands/tracking/pending-commands';
 import type { MemoryHolding } from '@torc/node/memory/stage-memory';
 import { PublishAfterCommitQueue } from '@torc/node/pubsub/publish-after-commit-queue';
 import type { Subscriber } from '@torc/node/pubsub/subscriptions';
-import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
+import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { type ClientSocket, queuedBytesOf } from '../../net/client-socket.ts';
 import { writeToSocketSync } from '../../net/write-to-socket-sync.ts';
 import { leadershipLostError } from '@torc/commands/errors';
@@ -67,10 +67,6 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
   #heldMessages: { readonly batch: number; readonly bytes: Uint8Array }[] | undefined;
   /** The part of the socket's queue that the inbox accounts for. */
   #sharedBytes = 0;
-  readonly #onWritten = (): void => {
-    if (this.#socket.writableLength === 0) this.reply.releaseLentBuffers();
-    this.reportUsage();
-  };
 
   constructor({ host, connection, call, input, ring }: ReplyOutputParts, unsent: MemoryHolding) {
     this.reply = call.reply;
@@ -193,11 +189,10 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
     if (bytes === 0) return this.reportUsage();
     const socket = this.#socket;
     const sentBytes = writeToSocketSync(socket, this.reply.bytes, bytes);
-    if (sentBytes < bytes) socket.write(this.reply.bytes.subarray(sentBytes, bytes), this.#onWritten);
+    const isLent = sentBytes < bytes && this.#queueWrite(this.reply.bytes, sentBytes, bytes);
     this.sentBytes += bytes;
     this.#host.info.traffic.outputBytes += bytes;
     this.#host.info.traffic.socketWrites += 1;
-    const isLent = sentBytes < bytes && socket.writableLength > 0;
     // Remove the sent bytes from the reply buffer. If the socket has queued them without copying (`isLent`), their
     // memory must not be reused.
     this.reply.discard(bytes, isLent);
@@ -205,6 +200,17 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
     this.#call.replyBegin -= bytes;
     this.isBlocked = sentBytes < bytes && socket.writableNeedDrain;
     if (isLent || this.reply.end > 0 || this.#unsent.bytes > 0 || this.#queued.bytes > 0) this.reportUsage();
+  }
+
+  /** Returns whether the socket keeps the array for now. It is then reused when this write has ended. */
+  #queueWrite(array: Uint8Array, start: number, end: number): boolean {
+    let isLent = false;
+    this.#socket.write(array.subarray(start, end), () => {
+      if (isLent) ReplyBuffer.reuse(array);
+      this.reportUsage();
+    });
+    isLent = this.#socket.writableLength > 0;
+    return isLent;
   }
 
   /** Returns a new subscriber that fills the connection's inbox. */
@@ -302,7 +308,6 @@ export class ReplyOutput implements SubscriberConnectionOutput, ReplyProgress {
    * Removes this connection's unread replies from the server's memory accounting. Called when the connection closes.
    */
   drop(): void {
-    this.reply.releaseLentBuffers();
     this.#unsent.release();
     this.#queued.release();
   }
