@@ -22,11 +22,23 @@ export const CALIBRATION_STEP = 'calibration';
 /** The CPU time of `calibration.ts` on the reference machine. */
 export const REFERENCE_CPU_SECONDS = 2.4;
 
+/** One run can be off by a third on a shared machine, so the scale is the median of that run and of these at the end. */
+const CALIBRATION_REPEATS = 4;
+
+/** Runs the calibration step again, if it has run. */
+export async function repeatCalibration(finished: readonly FinishedStep[]): Promise<readonly FinishedStep[]> {
+  const first = finished.find(({ step }) => step.name === CALIBRATION_STEP);
+  const repeats: FinishedStep[] = [];
+  while (first !== undefined && repeats.length < CALIBRATION_REPEATS)
+    repeats.push({ ...first, result: await first.step.run(first.step.files) });
+  return repeats;
+}
+
 /** Returns a line for each group that has finished steps, and a warning for each that exceeded its budget. */
 export function budgetLines(finished: readonly FinishedStep[]): readonly string[] {
-  const calibration = finished.find(({ step }) => step.name === CALIBRATION_STEP)?.result.cpuSeconds;
-  if (calibration === undefined) return [];
-  const scale = calibration / REFERENCE_CPU_SECONDS;
+  const samples = finished.flatMap(({ step, result }) => (step.name === CALIBRATION_STEP && result.cpuSeconds) || []);
+  if (samples.length === 0) return [];
+  const scale = (samples.sort((a, b) => a - b)[samples.length >>> 1] as number) / REFERENCE_CPU_SECONDS;
   const lines = [`CPU seconds and budgets, which are ${scale.toFixed(2)} times those of the reference machine:`];
   const warnings: string[] = [];
   for (const [group, referenceSeconds] of Object.entries(BUDGETS_CPU_SECONDS)) {

@@ -282,10 +282,13 @@ describe('CPU time', () => {
     seconds: 2 * cpuSeconds,
   });
 
-  it("a group's budget follows the calibration step, and exceeding it prints a warning", () => {
+  it("a group's budget follows the median of the calibrations, and exceeding it prints a warning", () => {
     const group = ['a', 'b'].map((name) => finished({ ...step(name), budget: 'simulated' }, 300));
     const report = (scale: number): string =>
-      budgetLines([finished(step(CALIBRATION_STEP), scale * REFERENCE_CPU_SECONDS), ...group]).join('\n');
+      budgetLines([
+        ...[0.5, scale, 9].map((one) => finished(step(CALIBRATION_STEP), one * REFERENCE_CPU_SECONDS)),
+        ...group,
+      ]).join('\n');
     assert.match(report(1), /warning: "simulated" is 60 s over budget/);
     assert.match(report(2), /simulated +600 of +1080$/);
   });

@@ -7,7 +7,7 @@ import { join, relative, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { root } from '../root.ts';
 import { freshSeed } from '../sim/fresh-seed.ts';
-import { budgetLines, CALIBRATION_STEP } from './budget.ts';
+import { budgetLines, CALIBRATION_STEP, repeatCalibration } from './budget.ts';
 import { stopAll } from './command.ts';
 import { loadFailures, saveFailures, stepsToRepeat } from './failures.ts';
 import { schedule, type FinishedStep } from './schedule.ts';
@@ -93,7 +93,8 @@ async function main(): Promise<number> {
   saveFailures(FAILURES_FILE, [...args, '--seed', seed], chosen, finished);
   if (values['record-times']) saveTimes(TIMES_FILE, all, finished);
   // The nightly run repeats the gate's tests with more rounds, for which the budgets are not meant.
-  if (!tiers.includes('nightly')) for (const line of budgetLines(finished)) print(`${line}\n`);
+  if (!tiers.includes('nightly'))
+    for (const line of budgetLines([...finished, ...(await repeatCalibration(finished))])) print(`${line}\n`);
   return summarize(finished, chosen.length - finished.length);
 }
 
