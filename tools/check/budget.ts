@@ -22,7 +22,7 @@ export const CALIBRATION_STEP = 'calibration';
 /** The CPU time of `calibration.ts` on the reference machine. */
 export const REFERENCE_CPU_SECONDS = 2.4;
 
-/** One run can be off by a third on a shared machine, so the scale is the median of that run and of these at the end. */
+/** One run can be off by a third on a shared machine, so the scale is its median with these runs at the end. */
 const CALIBRATION_REPEATS = 4;
 
 /** Runs the calibration step again, if it has run. */

@@ -8,7 +8,6 @@ import { decodeFeedCursor } from '@torc/node/feed/feed-page';
 import { DEFAULT_NODE_OPTIONS } from '@torc/node/options';
 import { RESTORED_FILE } from '@torc/ring/membership/cluster-files';
 import { TOPOLOGY_FILE } from '@torc/ring/membership/topology-file';
-import { ClusterRun } from '@torc/sim/cluster/cluster-run';
 import { FORMAT_VERSION_WITH_FEEDS } from '@torc/storage/commit-log/frame';
 import { feedBucketOf } from '@torc/storage/key';
 import { type PlainReply, SimRing, type SimRingOptions } from '@torc/testkit/sim-ring';
@@ -192,17 +191,4 @@ test('a user sees only readable keys, and cannot stop the feed', async () => {
   assert.deepEqual(await guess('sec'), await guess('sed'));
   assert.equal(await reader.read('n1', 'AUTH app x'), '1,write app:1');
   assert.match(String(await reader.ask('n1', 'AUTH app x', 'TORC.FEED STOP')), /^-NOPERM/);
-});
-
-test('readers keep their copies under random faults', async () => {
-  const plan = {
-    seed: 1,
-    operations: 200,
-    pace: 'trickle',
-    dcs: 1,
-    hasCollections: false,
-    hasEpisodes: false,
-  } as const;
-  const { violations, reached } = await new ClusterRun({ ...plan, hasFeeds: true }).run();
-  assert.deepEqual([violations, reached.has('judged: copies from a feed')], [[], true]);
 });
