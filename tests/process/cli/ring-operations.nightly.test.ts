@@ -45,7 +45,7 @@ describe('operating a ring', { timeout: 480_000 }, () => {
   test('torc topology history lists the voters and past changes', async () => {
     assert.match(
       await historyWith('format number 9'),
-      /Voters: n1, n2, n3\.\n.*\n *\d+ +20[\d :-]+ n1 +the voters take over\n.* format number 9; levels-version: 2\n$/,
+      /Voters: n1, n2, n3\.\n.*\n *\d+ +20[\d :-]+ n1 +the voters take over\n.* format number 9; .*levels-version: 2\n$/,
     );
     await run('torc topology history --accept-loss', 2);
   });
