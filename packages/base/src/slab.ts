@@ -39,7 +39,7 @@ export function allocateSlabByteRange(length: number): ByteRange {
 
 export function copyToSlab(bytes: Uint8Array, start: number, end: number): Uint8Array {
   const copy = allocateSlabBytes(end - start);
-  // A native copy from a memtable usually goes byte by byte (`SHARED_WORD_BYTES`).
+  // Avoid `set`, which copies unaligned shared memory, such as a memtable's, byte by byte.
   if (copy.length > MAX_SLAB_ARRAY_BYTES) copyBetweenDataViews(dataViewOf(bytes), start, end, dataViewOf(copy), 0);
   else copyBytes(bytes, start, end, copy, 0);
   return copy;

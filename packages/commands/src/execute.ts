@@ -206,7 +206,10 @@ function mayOpenBarrier({ begin, writes }: Command): boolean {
   return begin !== undefined && writes;
 }
 
-/** Calls the command's `begin`, unless that must wait. Returns a wait, a reply that needed none, or nothing. */
+/**
+ * Calls the command's `begin`. Returns a wait if the command must queue or `begin` is still working, the reply if it is
+ * already complete, and `undefined` if there is nothing to prepare.
+ */
 function prepare(call: Call, command: Command, arrival: number | undefined): CommandWait | ReplyRenderer | undefined {
   const queue = mayOpenBarrier(command) ? call.node.keyLocks.queueFor('barrier', arrival) : undefined;
   if (queue !== undefined) return waitIn(queue, START);

@@ -16,7 +16,7 @@ interface Queue<Owner> {
   callCount: number;
 }
 
-/** The position of a call in one of its queues. */
+/** A call's entry in the queue of one key. A call on several keys has one entry for each. */
 interface Link<Owner> {
   readonly queue: Queue<Owner>;
   readonly call: QueuedCall<Owner>;

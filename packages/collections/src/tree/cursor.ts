@@ -37,7 +37,7 @@ export class Cursor {
   #leaf: Node;
   #treeEdits = -1;
   #headEdits = -1;
-  /** The calls of `findUnsorted` since the tree's last edit, and the table that serves them once they are many. */
+  /** Counts the calls of `findUnsorted` since the last edit. After `FINDS_BEFORE_INDEX`, they use a hash table. */
   #unsortedFinds = 0;
   #unsortedIndex: UnsortedLeafIndex | undefined;
 

@@ -24,7 +24,7 @@ const FIELD_KEYS = new CompositeTreeKeyBuffer();
 /** All times are Unix times in ms. 0 stands for no expiry. */
 export class FieldExpiries {
   readonly #tree: Tree;
-  /** `get` leaves it at the field's entry, if there is one. */
+  /** The cursor of the last `get`. `set` uses it to edit that field's entry without a second search. */
   #byField: Cursor | undefined;
 
   constructor(tree: Tree) {

@@ -40,7 +40,7 @@ export class Hash {
   onProlonged: ((oldExpiresAtMs: number) => void) | undefined;
   readonly #expiries: FieldExpiries;
   #now: TimeOrClock;
-  /** No field expires before this time. Undefined until it is needed. */
+  /** A lower bound for the expiry times of all fields. It is computed on first use. */
   #earliestMs: number | undefined;
 
   constructor(collection: Collection, now: TimeOrClock, recordExpiresAtMs = 0) {
@@ -152,7 +152,7 @@ export class Hash {
   }
 
   #isExpired(field: ByteSpan): boolean {
-    // Usually no field has expired, which saves a lookup for each.
+    // Skip the lookup of this field's expiry if even the earliest expiry is in the future.
     if (this.#expiries.count === 0 || (this.#earliestMs ??= this.#expiries.earliestMs()) > this.nowMs) return false;
     const expiresAtMs = this.#expiries.get(field);
     return expiresAtMs !== 0 && expiresAtMs <= this.nowMs;

@@ -5,7 +5,10 @@ import type { Call } from '../call.ts';
 
 const HEADER = new Uint8Array(256);
 
-/** Moves the few bytes that `writeHeader` appends to the offset `at`. Default: the front of the command's reply. */
+/**
+ * Inserts a header before elements that have already been written. `writeHeader` may write at most 256 bytes, which are
+ * then moved to the offset `at`, by default the start of the command's reply.
+ */
 export function prependReplyHeader(
   { reply, replyBegin }: Call,
   writeHeader: () => void,

@@ -36,7 +36,7 @@ export class JsValueReplyBuffer extends ReplyBuffer {
     this.#add(text);
   }
 
-  /** A whole array is the command's own copy, so it is used as it is, unless it may lie in a slab. */
+  /** Copies the range, unless it is a whole array that is too large for the shared slab: the command owns that one. */
   override bulk(bytes: Uint8Array, start: number, end: number): void {
     this.#add(end - start === bytes.length && end > MAX_SLAB_ARRAY_BYTES ? bytes : bytes.slice(start, end));
   }

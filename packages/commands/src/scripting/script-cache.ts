@@ -25,7 +25,7 @@ export class ScriptCache {
   readonly #loaded = new Map<string, LuaProgramSource>();
   /** Saves hashing the source at each EVAL. The keys are those of `sourceKeyOf`. */
   readonly #bySource = new Map<string | number, LuaProgramSource>();
-  /** Programs that were found lately, indexed by a hash of their SHA-1 or source. It saves creating a string. */
+  /** Recently used programs, by a hash of their SHA-1 or source, so that a lookup need not create a string. */
   readonly #recent = Array.from<LuaProgramSource | undefined>({ length: RECENT_SLOTS });
 
   get count(): number {

@@ -54,7 +54,7 @@ export class Emitter {
     this.prototypeOf = prototypeOf;
   }
 
-  /** Whether to emit fast paths. They take V8 several times as long to compile, which only hot code regains. */
+  /** Whether to emit fast paths. They take several times as long to compile, so only hot code gets them. */
   get hasFastPaths(): boolean {
     return this.isHot && this.#body.length < MAX_HOT_SOURCE_LENGTH;
   }

@@ -169,7 +169,7 @@ function prepareTarget(
 ): (value: Js) => void {
   if (target.kind === 'variable') return (value) => out.emit(js`${placeOf(target)}=${value};`);
   const prepare = (node: Expression): Js => {
-    // Lua does copy a variable that the statement itself is about to assign.
+    // As in Lua, copy the variable first if this statement also assigns it.
     const isAssigned =
       node.kind === 'variable' &&
       laterTargets.some((later) => later.kind === 'variable' && later.variable === node.variable);

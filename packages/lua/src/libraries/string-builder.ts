@@ -12,7 +12,7 @@ export class StringBuilder {
   length = 0;
   readonly #meter: ResourceMeter;
   #joined = '';
-  /** The batch is its first piece, and a chain of links to the others, which V8 copies faster than an array. */
+  /** The current batch is built by concatenation, which V8 does faster than joining an array of short pieces. */
   #first = '';
   #rest = '';
   #pieceCount = 0;

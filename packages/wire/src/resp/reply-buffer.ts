@@ -246,7 +246,7 @@ export class ReplyBuffer {
   reserve(length: number): void {
     const needed = this.end + length;
     if (needed <= this.bytes.length) return;
-    // Several large values usually mean a pipeline of them, and each further step would copy them again.
+    // If the pool has an idle buffer of its largest size, grow straight to that, which avoids repeated copies.
     const skipsSteps = this.bytes.length > KEEP_BYTES && pool.hasIdle(LARGE_BUFFER_BYTES);
     const wanted = Math.max(2 * this.bytes.length, skipsSteps ? LARGE_BUFFER_BYTES : 0);
     // `bulk` checks the limit only when the array is full, so growth must stop at the limit.

@@ -163,7 +163,7 @@ export class Attempt implements ViewBackend {
   #busiestReadFirst(): readonly RecordedRead[] {
     const { reads } = this.draft;
     const { queues } = this.owner.calls;
-    // A read that the function has not awaited may still be recorded later.
+    // Copy the list, because a read that the function did not await can still append to it.
     if (reads.length < 2) return [...reads];
     const lengths = reads.map(({ command }) => queues.lengthOf(bytesToMapKey(command[1])));
     const busiest = lengths.indexOf(Math.max(...lengths));

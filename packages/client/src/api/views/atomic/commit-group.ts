@@ -96,7 +96,7 @@ export class CommitGroup {
     return this.#members.length;
   }
 
-  /** Whether a member was not committed, so that the predictions are probably wrong. */
+  /** Whether a transaction of the group failed to commit. Later ones may have read writes that never happened. */
   get hasFailed(): boolean {
     return this.#hasFailed;
   }
@@ -109,7 +109,7 @@ export class CommitGroup {
     } catch (error) {
       if (!(error instanceof TorcError)) throw error;
       this.close();
-      // The commit then renews the function's deadline.
+      // Queue the deadline, so that it restarts when the group commits.
       deadline.takePosition();
       await Promise.allSettled([this.#lastVerdict]);
       return fetch();
@@ -118,7 +118,7 @@ export class CommitGroup {
     return reply === undefined ? fetch() : reply;
   }
 
-  /** A new group accepts any commit. */
+  /** Whether the commit can join this group. Always true while the group is open and empty. */
   accepts(commit: Commit): boolean {
     const [first] = this.#members;
     if (this.#isClosed || first === undefined) return !this.#isClosed;
@@ -185,11 +185,11 @@ export class CommitGroup {
 
   #inviteNext(): void {
     const { clock } = this.#calls;
-    // Functions that never wait give the timer no chance to fire.
+    // Check the clock too, because the timer cannot fire while the functions run without I/O.
     const hasRoom = clock.monotonicMs() < this.#closeAtMs && this.#sizeBytes < MAX_GROUP_BYTES;
     if (!hasRoom || this.#candidates.shift()?.invite(this) !== true) return this.close();
     if (this.#timer !== undefined) return;
-    // The next function may be slow, or may even wait for the result of a member.
+    // Commit after a delay at the latest: the next transaction's function may be slow, or may await an earlier one.
     this.#closeAtMs = clock.monotonicMs() + MAX_DELAY_MS;
     this.#timer = clock.setTimer(MAX_DELAY_MS, () => this.close());
   }
@@ -222,7 +222,7 @@ export class CommitGroup {
 
   #fail(error: unknown): void {
     this.#hasFailed = true;
-    // A malformed reply says nothing about the writes.
+    // After a malformed reply (`protocol`), the writes may have been applied.
     const isUnwritten = error instanceof TorcError && !['unknown', 'script', 'protocol'].includes(error.code);
     for (const { commit, resolve, reject } of this.#members) {
       if (isUnwritten || commit.writes.length === 0) resolve('dropped');
@@ -237,7 +237,7 @@ export class CommitGroup {
     member.call.node = this.#request?.call.node;
     if (this.#request === undefined) {
       this.#hasFailed = true;
-      // The later members have seen its writes.
+      // Drop the later members too, because they have read this member's writes.
       const at = this.#members.indexOf(member);
       if (at >= 0) for (const { resolve } of this.#members.splice(at).slice(1)) resolve('dropped');
       return this.close();

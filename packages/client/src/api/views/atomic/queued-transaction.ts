@@ -18,7 +18,7 @@ import type { Commit } from './scripts.ts';
 
 const FIRST_GROUP_MEMBERS = 4;
 const GROWTH_FACTOR = 4;
-/** The part of its queue that a transaction takes along after a conflict. A long queue is worth more wasted runs. */
+/** After a conflict, the next group has at most this fraction of the queued transactions. */
 const CONTENDED_SHARE = 1 / 12;
 
 /** The state of one attempt. */
@@ -72,7 +72,7 @@ export class QueuedTransaction implements Candidate {
           run.group.close();
         }
         if (run.verdict === 'conflict') await this.#retries.pause(this.#names, (this.#conflictCount += 1));
-        // Like a pause or a wait for the turn, this throws after the deadline.
+        // There is nothing to wait for. The call only throws `timed-out` if the deadline has passed.
         else if (place.hasTurn()) await waitInQueues(this.#names, deadline, Promise.resolve());
       }
     });
@@ -108,7 +108,7 @@ export class QueuedTransaction implements Candidate {
   }
 
   async #commit(run: Run, commit: Commit, attempt: Attempt): Promise<boolean> {
-    // The direct calls may have missed the writes that the function has read, and the script cannot validate them.
+    // Calls without `tx` do not see the group's uncommitted writes, so this run may be inconsistent. Discard it.
     if (run.isInvited && attempt.hasDirectCalls) return false;
     let deadline = attempt.deadline();
     if (!run.group.accepts(commit)) {
@@ -116,7 +116,7 @@ export class QueuedTransaction implements Candidate {
       const { turn, hasTurn } = run.place;
       if (turn !== undefined && !hasTurn()) {
         await waitInQueues(this.#names, this.#retries.deadline, turn);
-        // The wait must not leave the commit too little time.
+        // Restart the timeout, so that the time in the queue does not count against the commit.
         deadline = new Deadline(this.#store.calls, this.options);
       }
       if (run.group.hasFailed) return false;
@@ -125,13 +125,13 @@ export class QueuedTransaction implements Candidate {
     const { group } = run;
     run.verdict = await group.add(commit, attempt.draft, deadline);
     if (run.verdict === 'committed') {
-      // Members that were dropped check their deadlines before this call has ended.
+      // Renew the queue's deadlines now, because uncommitted members check theirs before this call returns.
       this.#retries.deadline.recordSuccess();
       if (!group.hasFailed) this.#sizeNextGroup(run);
       return true;
     }
     const queueLength = Math.max(1, ...this.#names.map((name) => this.#store.calls.queues.lengthOf(name)));
-    // Only a transaction that commits alone can learn whether an error is its own.
+    // A dropped transaction retries alone, because a group's error does not show which member caused it.
     this.#maxMembers = run.verdict === 'dropped' ? 1 : Math.ceil(queueLength * CONTENDED_SHARE);
     return false;
   }

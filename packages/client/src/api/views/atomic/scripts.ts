@@ -88,7 +88,7 @@ return sum`;
 /** The deepest reply is that of XRANGE: entries, each with an id and an array of fields. */
 const MAX_REPLY_DEPTH = 3;
 
-/** Counts for the framing of an argument, and for the script's work on it. */
+/** The estimated cost in bytes of each argument besides its contents: its framing and the script's work. */
 const WORD_OVERHEAD_BYTES = 32;
 
 /** The type of a key, as `TYPE` reports it. */
@@ -123,7 +123,7 @@ export function hasKey([name]: KeyCommand): boolean {
   return name !== 'PUBLISH';
 }
 
-/** The key whose leader runs the commit. */
+/** Returns the key by which the commit script is routed: its leader runs the script. */
 export function firstKeyOf({ reads, writes }: Commit): Uint8Array {
   const first = reads[0] ?? writes.find(({ command }) => hasKey(command)) ?? writes[0];
   assert(first !== undefined, 'a commit has a read or a write');
