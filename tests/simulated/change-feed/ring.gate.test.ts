@@ -179,6 +179,28 @@ test('a command whose names do not fit beside its changes is logged as `all`', a
   assert.equal(await reader.read(), '1,all ');
 });
 
+test('the writes of a pipeline share an entry in each append, and every replica has the same log', async () => {
+  const reader = await Reader.start();
+  const { ring } = reader;
+  // The large values close appends early, and the long names are too many to be deferred.
+  const sets = Array.from({ length: 300 }, (_, n) =>
+    n % 100 === 50 ? `EVAL "redis.call('set',KEYS[1],string.rep('v',600000))" 1 key${n}` : `SET key${n} v`,
+  );
+  const longNames = Array.from({ length: 40 }, (_, n) => `${n}`.padEnd(1000, '.'));
+  for (const id of ['n1', 'n2', 'n3']) {
+    await reader.ask(id, ...sets.slice(0, 120), `MSET ${longNames.join(' v ')} v`, 'TORC.FEED START KEEP 7200');
+    await reader.ask(id, ...sets.slice(120));
+    const changes = (await reader.ask(id, `TORC.FEED READ ${String(reader.cursor)} COUNT 1000`)) as PlainReply[];
+    reader.cursor = changes[0] ?? null;
+    assert.equal((changes[2] as PlainReply[]).length, 340);
+  }
+  await ring.world.pass(1000);
+  const nodes = ['n1', 'n2', 'n3'].map((id) => ring.node(id).node);
+  const entries = nodes.reduce((sum, { feeds }) => sum + feeds.writer.appendedEntries, 0);
+  assert.ok(entries < 100, `${entries} entries for 900 writes`);
+  for (const { engine } of nodes) assert.equal(engine.valueCount(feedBucketOf(0)), 1024 + entries);
+});
+
 test('a user sees only readable keys, and cannot stop the feed', async () => {
   const reader = await Reader.start();
   await reader.ask('n1', 'ACL SETUSER app on nopass +@read ~app:* %W~log:*', 'MSET app:1 v log:1 v secret v');

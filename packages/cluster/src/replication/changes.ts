@@ -146,6 +146,22 @@ export interface RecordPageForKeyList {
 }
 
 /**
+ * Records that a store derives from the entries of an append, such as a change feed's, and writes once for many of
+ * them. They must travel in the same append.
+ */
+export interface TrailingEntry {
+  readonly partition: number;
+  readonly changes: RecordChangesByteRange;
+}
+
+/**
+ * - `written`: the entries that the store has written already, which must precede any further entry.
+ * - `earlier`: the append closes before the entry of the command that has just ended, which gets the next one.
+ * - `all`: the append closes, or a term ends.
+ */
+export type TrailingScope = 'written' | 'earlier' | 'all';
+
+/**
  * The replication protocol's interface to local storage, which holds records, replication state and hinted writes.
  * Writes are collected in batches, and a batch survives a crash either whole or not at all. All writes made during one
  * call into the protocol go into the same batch.
@@ -158,6 +174,8 @@ export interface ReplicaStore {
   readonly batch: number;
   /** Whether a command is running, so the records may have changes that are not in a log entry yet. */
   readonly isMidCommand: boolean;
+  /** Returns the entries that must be added to the open append now, in order. */
+  takeTrailingEntries?(scope: TrailingScope): readonly TrailingEntry[];
   /**
    * Applies changes. The log position `at` is stored with them, so that the list of recently changed keys can be
    * rebuilt after a restart.

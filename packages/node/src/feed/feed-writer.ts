@@ -2,18 +2,23 @@
  * Collects the names of the keys that a standalone node or a leader changes, and appends them to the feed's logs
  * (`docs/internals/change-feed.md`).
  *
- * 1. Names are logged before their command ends, and before their log batch is written. They therefore commit together
- *    with their changes, or not at all.
+ * 1. Names are logged before their log batch is written, and on a ring in the append of their changes. They therefore
+ *    commit together with their changes, or not at all.
  * 2. Logging never refuses, restarts or syncs, because the changes have already been made.
+ * 3. A leader defers a command's names if they are few, so that an append has one entry for each log. Deferred names
+ *    precede the entry of a running command, so they are logged before that command changes a head.
  */
 import { assert } from '@torc/base/assert';
 import { ByteWriter } from '@torc/base/byte-writer';
+import { copyBytes } from '@torc/base/bytes';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';
 import { SLOT_GROUP_BITS, slotGroupOf } from '@torc/base/position';
 import { decodeRecord } from '@torc/base/record/codec';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
+import type { TrailingEntry, TrailingScope } from '@torc/cluster/replication/changes';
 import { FORMAT_VERSION_WITH_FEEDS } from '@torc/storage/commit-log/frame';
+import { POSITIONS_PER_SLOT_GROUP } from '@torc/storage/flush-marks/mark';
 import { type EngineKey, FIRST_COLLECTION_PAGE_BUCKET } from '@torc/storage/key';
 import type { KeyWriteCause } from '../store/key-write-signal.ts';
 import type { FeedDeps } from './feed-deps.ts';
@@ -23,6 +28,10 @@ import { decodeChanges, EMPTY_LOG, type FeedEvent, type LogHead, type LogId, wri
 /** An entry ends with the name that takes it beyond this size. */
 const ENTRY_BYTES = 64 * 1024;
 
+/** These keep the deferred entries well within the room that the largest command leaves in an append. */
+const MAX_DEFERRED = { bytes: 32 * 1024, logs: 256 };
+
+const NO_ENTRIES: readonly TrailingEntry[] = [];
 const NO_KEY = new Uint8Array(0);
 
 /** The changes of one database that are not in its log yet. They all lie in one partition. */
@@ -66,6 +75,13 @@ export class FeedWriter {
   readonly #logs: FeedLogs;
   readonly #byDatabase: (UnloggedChanges | undefined)[] = [];
   #unlogged: UnloggedChanges[] = [];
+  /** Whether `#unlogged` belongs to a command that has ended, and whose entry may not be in an append yet. */
+  #hasEnded = false;
+  /** The names of earlier commands, by database and slot group. */
+  readonly #deferred = new Map<number, UnloggedChanges>();
+  #deferredBytes = 0;
+  /** The deferred entries that have been logged, and that the leader has not taken yet. */
+  #written: (TrailingEntry & { readonly refusedBatches: number })[] = [];
   readonly #omitsHints: boolean;
 
   constructor(deps: FeedDeps, logs: FeedLogs) {
@@ -81,6 +97,15 @@ export class FeedWriter {
     if (this.#logs.exist(db)) this.#changesOf(db, position).add('all', NO_KEY, 0, 0);
   }
 
+  /** See `ReplicaStore.takeTrailingEntries`. */
+  takeEntries(scope: TrailingScope): readonly TrailingEntry[] {
+    if (scope === 'all') this.#deferEnded();
+    if (scope !== 'written') this.#logDeferred();
+    if (this.#written.length === 0) return NO_ENTRIES;
+    const { refusedBatches } = this.#deps.engine;
+    return this.#written.splice(0).filter((entry) => entry.refusedBatches === refusedBatches);
+  }
+
   #listen(): void {
     const { ports, recordStore } = this.#deps;
     const { keyWrites, running } = recordStore;
@@ -88,10 +113,55 @@ export class FeedWriter {
     const isLateAtCuts = ports.probe.planted('feed-batch-cut-before-names');
     keyWrites.set('feed', (key, cause) => this.#note(key, cause));
     running.beforeCommit = (isBatch) => {
+      this.#deferEnded();
+      if (isBatch) this.#logDeferred();
       if (this.#unlogged.length === 0) return;
       if (isBatch ? isLateAtCuts : isLate) this.#logLater();
+      else if (!isBatch && this.#mayDefer()) this.#hasEnded = true;
       else this.#logAll();
     };
+  }
+
+  #mayDefer(): boolean {
+    const { backgroundWriter, recordStore } = this.#deps;
+    const { isHalted, roomBytes } = recordStore.running;
+    if (!backgroundWriter.scope.isReplicated || isHalted || this.#deferred.size >= MAX_DEFERRED.logs) return false;
+    let sizeBytes = 0;
+    for (const { current, earlier } of this.#unlogged) sizeBytes += current.end + earlier.length * ENTRY_BYTES;
+    return sizeBytes <= Math.min(roomBytes, MAX_DEFERRED.bytes - this.#deferredBytes);
+  }
+
+  #deferEnded(): void {
+    if (!this.#hasEnded) return;
+    this.#hasEnded = false;
+    for (let changes; (changes = this.#unlogged.pop()) !== undefined; changes.clear()) {
+      const { db, group, batch, refusedBatches, current } = changes;
+      const id = (db << SLOT_GROUP_BITS) + group;
+      let deferred = this.#deferred.get(id);
+      // A rollback has discarded the changes of the earlier names.
+      if (deferred?.refusedBatches !== refusedBatches) {
+        deferred = Object.assign(new UnloggedChanges(db), { group, batch, refusedBatches });
+        this.#deferred.set(id, deferred);
+      }
+      const at = deferred.current.grow(current.end);
+      copyBytes(current.bytes, 0, current.end, deferred.current.bytes, at);
+      this.#deferredBytes += current.end;
+    }
+  }
+
+  #logDeferred(): void {
+    if (this.#deferred.size === 0) return;
+    const { backgroundWriter, engine, recordStore } = this.#deps;
+    const all = [...this.#deferred.values()];
+    this.#deferred.clear();
+    this.#deferredBytes = 0;
+    for (const deferred of all) {
+      const { db, group, refusedBatches } = deferred;
+      if (refusedBatches !== engine.refusedBatches) continue;
+      const changes = recordStore.running.apart(() => this.#logUnlessStopped(deferred, Infinity));
+      const partition = backgroundWriter.scope.partitions.at(db, group * POSITIONS_PER_SLOT_GROUP) as number;
+      if (changes !== undefined) this.#written.push({ partition, changes, refusedBatches });
+    }
   }
 
   #note(key: EngineKey, cause: KeyWriteCause): void {
@@ -107,6 +177,7 @@ export class FeedWriter {
 
   /** A leader appends to the log of its partition's first slot group. */
   #changesOf(db: number, position: number): UnloggedChanges {
+    this.#deferEnded();
     const changes = (this.#byDatabase[db] ??= new UnloggedChanges(db));
     const shift = Math.max(0, SLOT_GROUP_BITS - this.#deps.backgroundWriter.scope.partitions.bitsOfDatabase(db));
     const group = (slotGroupOf(position) >>> shift) << shift;
@@ -120,28 +191,36 @@ export class FeedWriter {
   }
 
   #logAll(): void {
-    const { engine } = this.#deps;
+    const { running } = this.#deps.recordStore;
+    this.#logDeferred();
     for (let changes; (changes = this.#unlogged.pop()) !== undefined; changes.clear()) {
-      try {
-        this.#log(changes);
-        // A rollback discards the open batch.
-        const isRolledBack = engine.refusedBatches !== changes.refusedBatches;
-        assert(engine.openBatch === changes.batch || isRolledBack, 'names commit with their changes');
-      } catch (error) {
-        // The commit log has stopped, so the changes are lost too.
-        if (!(error instanceof Refusal)) throw error;
-      }
+      // A halted command's changes have been rolled back.
+      if (!(running.isActive && running.isHalted)) running.wrote(this.#logUnlessStopped(changes, running.roomBytes));
     }
   }
 
-  #log(changes: UnloggedChanges): void {
-    const { clock, random, recordStore } = this.#deps;
-    // A halted command's changes have been rolled back.
-    if (recordStore.running.isActive && recordStore.running.isHalted) return;
-    const head = this.headToChange(changes);
-    if (head === undefined || head.keepSeconds === 0) return;
+  #logUnlessStopped(changes: UnloggedChanges, roomBytes: number): number {
+    const { engine } = this.#deps;
+    // A rollback discards the open batch.
+    const isRolledBack = engine.refusedBatches !== changes.refusedBatches;
+    try {
+      const sizeBytes = this.#log(changes, roomBytes);
+      assert(engine.openBatch === changes.batch || isRolledBack, 'names commit with their changes');
+      return sizeBytes;
+    } catch (error) {
+      // The commit log has stopped, so the changes are lost too.
+      if (!(error instanceof Refusal)) throw error;
+      return 0;
+    }
+  }
+
+  /** Returns the size of the new entries. Names that exceed `roomBytes` are replaced with `all`. */
+  #log(changes: UnloggedChanges, roomBytes: number): number {
+    const { clock, random } = this.#deps;
+    const head = this.#headOf(changes);
+    if (head === undefined || head.keepSeconds === 0) return 0;
     const { current, earlier } = changes;
-    if (earlier.reduce((sum, { length }) => sum + length, current.end) > recordStore.running.roomBytes) {
+    if (earlier.reduce((sum, { length }) => sum + length, current.end) > roomBytes) {
       changes.clear();
       changes.add('all', NO_KEY, 0, 0);
     }
@@ -150,15 +229,14 @@ export class FeedWriter {
     for (let at = 0; at <= changes.earlier.length; at += 1) {
       [last, lastCheck] = [last + 1, random.uint32()];
       const entry = { check: lastCheck, timeMs, changes: changes.earlier[at] ?? current.written };
-      const entryBytes = this.#logs.putEntry(changes, last, entry);
-      recordStore.running.wrote(entryBytes);
-      sizeBytes += entryBytes;
+      sizeBytes += this.#logs.putEntry(changes, last, entry);
       if (this.#deps.waiters.anyForFeeds) this.#tellWaiters(changes.db, entry.changes);
     }
     this.appendedEntries += last - head.last;
     const { id, keepSeconds, trimmed, trimmedCheck } = head;
     const oldestMs = trimmed === head.last ? timeMs : head.oldestMs;
     this.#logs.putHead(changes, { id, keepSeconds, trimmed, trimmedCheck, last, lastCheck, sizeBytes, oldestMs });
+    return sizeBytes - head.sizeBytes;
   }
 
   /** A woken reader's read waits for the commit. */
@@ -171,6 +249,12 @@ export class FeedWriter {
 
   /** It may block on the disk. An unreadable head is replaced by a stopped one, so that readers get an error. */
   headToChange(log: LogId): LogHead | undefined {
+    this.#deferEnded();
+    this.#logDeferred();
+    return this.#headOf(log);
+  }
+
+  #headOf(log: LogId): LogHead | undefined {
     try {
       return this.#logs.head(log);
     } catch (error) {
@@ -188,8 +272,8 @@ export class FeedWriter {
     const { backgroundWriter, ports } = this.#deps;
     for (const changes of this.#unlogged.splice(0)) {
       this.#byDatabase[changes.db] = undefined;
-      const partition = backgroundWriter.scope.partitions.at(changes.db, changes.group * 2 ** (32 - SLOT_GROUP_BITS));
-      ports.clock.setTimer(50, () => backgroundWriter.write(partition ?? 0, () => this.#log(changes)));
+      const partition = backgroundWriter.scope.partitions.at(changes.db, changes.group * POSITIONS_PER_SLOT_GROUP);
+      ports.clock.setTimer(50, () => backgroundWriter.write(partition ?? 0, () => this.#log(changes, Infinity)));
     }
   }
 }

@@ -5,6 +5,7 @@
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import { Refusal } from '@torc/base/errors';
+import { copyToSlab } from '@torc/base/slab';
 import {
   type RecordChangesByteRange,
   recordChangesInByteRange,
@@ -95,6 +96,17 @@ export class RunningCommand {
     if (at < end || this.#copied !== undefined) this.#copy(range);
     else if (start < end) return range;
     return this.#copied && byteRangeOfRecordChanges(this.#copied.written);
+  }
+
+  /** Runs `work`, which must not sync. Returns a copy of its log entries, which do not count as any command's. */
+  apart(work: () => void): RecordChangesByteRange | undefined {
+    if (this.isActive) this.#copy(this.#take());
+    const { openBytes } = this.#engine;
+    work();
+    const { bytes, end, payloadBytes } = this.#engine.log.open;
+    if (this.isActive) this.#take();
+    if (payloadBytes === openBytes) return undefined;
+    return byteRangeOfRecordChanges(copyToSlab(bytes, end - payloadBytes + openBytes, end));
   }
 
   /**

@@ -23,6 +23,8 @@ import {
   type KeySet,
   type RecordPageForKeyRange,
   type PartitionKeyRange,
+  type TrailingEntry,
+  type TrailingScope,
   byteRangeOfRecordChanges,
 } from '@torc/cluster/replication/changes';
 import { type PackedLogEntries, partitionOfEntryAt, unpackEntries } from '@torc/cluster/replication/codec/entries';
@@ -68,7 +70,7 @@ import type { Partitions } from './partitions.ts';
 
 type LocalParts = Pick<
   NodeParts,
-  'engine' | 'evictor' | 'identity' | 'keyLocks' | 'pacer' | 'ports' | 'recordStore' | 'stamps'
+  'engine' | 'evictor' | 'feeds' | 'identity' | 'keyLocks' | 'pacer' | 'ports' | 'recordStore' | 'stamps'
 >;
 
 /**
@@ -180,6 +182,10 @@ export class EngineReplicaStore implements ReplicaStore {
 
   get isMidCommand(): boolean {
     return this.#parts.recordStore.running.isActive;
+  }
+
+  takeTrailingEntries(scope: TrailingScope): readonly TrailingEntry[] {
+    return this.#parts.feeds.writer.takeEntries(scope);
   }
 
   begin(sentStamp = 0, age: number = sentStamp): void {

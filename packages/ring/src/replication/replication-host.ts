@@ -65,7 +65,7 @@ export interface ReplicationHostDeps
   extends PickNodeDependencies<'clock' | 'probe' | 'random' | 'ring' | 'peers' | 'recoveryStatus'> {
   readonly node: Pick<
     NodeParts,
-    'engine' | 'evictor' | 'identity' | 'keyLocks' | 'pacer' | 'ports' | 'recordStore' | 'stamps'
+    'engine' | 'evictor' | 'feeds' | 'identity' | 'keyLocks' | 'pacer' | 'ports' | 'recordStore' | 'stamps'
   >;
   readonly requests: ReplicaStateChangeRequester;
   readonly progress: Pick<LogProgressExchange, 'beforeMessage'>;

@@ -10,11 +10,12 @@
  *    to followers that are not needed for a majority may be delayed (`append-batcher.ts`).
  * 4. When the leader steps down in a partition, it says so in its next append to each follower. Otherwise the follower
  *    would apply that append's commit index to the partition too, and treat its uncommitted entries as committed.
+ * 5. The store's trailing entries are added before an append closes, and before a term ends.
  */
 // oxlint-disable max-lines -- appends, commits and the end of a term share one state, and call each other
 import { assert } from '@torc/base/assert';
 import { PartitionMap } from '../../ring/partition-map.ts';
-import type { RecordChangesByteRange } from '../changes.ts';
+import type { RecordChangesByteRange, TrailingScope } from '../changes.ts';
 import { CommitTracker, type ReplicaSetCommitState, isCommitted } from './commits.ts';
 import { AppendBatcher } from './append-batcher.ts';
 import { roomBeforeEntry } from './entry-requests.ts';
@@ -195,18 +196,46 @@ export class Leader {
 
   /** Adds a command's changes to the append being assembled, and returns that append's number. */
   append(state: LeaderState, changes: RecordChangesByteRange, requests: readonly ReplicatedRequest[] = []): number {
-    const { backlog, partition, replica, term, group } = state;
-    const { words, start, end } = changes;
-    const { store, flaws, options } = this.#context;
-    const { messageBytes } = options;
-    assert(group !== undefined, 'I7: a led partition is in a commit group');
-    assert(backlog === replica.backlog, 'the backlog of a leader is not replaced');
-    const { lagging, pending } = this.#streams;
-    const needsWhole = lagging.size > 0 && state.isSendingPieces && !flaws.patchesBeforeJoin;
-    const whole = needsWhole ? store.expandPatches(changes) : changes;
+    const { messageBytes } = this.#context.options;
+    const whole = this.#wholeIfNeeded(state, changes);
     const sizeBytes = whole.end - whole.start;
     assert(sizeBytes <= messageBytes, 'the changes of one command fit into an append');
-    if (pending.length > 0) this.#makeRoom(roomBeforeEntry(sizeBytes, requests, messageBytes));
+    this.#appendTrailingEntries('written');
+    if (this.#streams.pending.length > 0) this.#makeRoom(roomBeforeEntry(sizeBytes, requests, messageBytes), 'earlier');
+    return this.#addEntry(state, changes, whole, requests);
+  }
+
+  /** They are small, and need no room of their own: a command's changes never fill a whole append. */
+  #appendTrailingEntries(scope: TrailingScope): void {
+    const entries = this.#context.store.takeTrailingEntries?.(scope);
+    if (entries === undefined || entries.length === 0) return;
+    assert(this.#isAppendOpen, 'trailing entries join the append of the entries that they describe');
+    for (const { partition, changes } of entries) {
+      const state = this.byPartition.get(partition);
+      assert(state !== undefined, 'trailing entries are added within their term');
+      // They are not awaited by themselves, so an append that was to be deferred stays so.
+      this.#unawaited(state, () => this.#addEntry(state, changes, changes, []));
+    }
+  }
+
+  #wholeIfNeeded(state: LeaderState, changes: RecordChangesByteRange): RecordChangesByteRange {
+    const { store, flaws } = this.#context;
+    const needsWhole = this.#streams.lagging.size > 0 && state.isSendingPieces && !flaws.patchesBeforeJoin;
+    return needsWhole ? store.expandPatches(changes) : changes;
+  }
+
+  /** `whole` has the same changes without patches, if a follower needs that. */
+  #addEntry(
+    state: LeaderState,
+    changes: RecordChangesByteRange,
+    whole: RecordChangesByteRange,
+    requests: readonly ReplicatedRequest[],
+  ): number {
+    const { backlog, partition, replica, term, group } = state;
+    const { words, start, end } = changes;
+    const { options } = this.#context;
+    assert(group !== undefined, 'I7: a led partition is in a commit group');
+    assert(backlog === replica.backlog, 'the backlog of a leader is not replaced');
     const number = this.openAppend();
     this.#isDirty = true;
     if (isCommitted(state, state.touched) && state.waits.length === 0) state.waitingSinceMs = this.#context.nowMs;
@@ -231,9 +260,12 @@ export class Leader {
 
   /** Like `append`, for changes whose commit no client waits for. They may be deferred until `sendDeferred`. */
   appendUnawaited(state: LeaderState, changes: RecordChangesByteRange): number {
-    const { group } = state;
+    return this.#unawaited(state, () => this.append(state, changes));
+  }
+
+  #unawaited({ group }: LeaderState, append: () => number): number {
     const awaited = group?.awaited ?? 0;
-    const number = this.append(state, changes);
+    const number = append();
     if (group !== undefined) group.awaited = awaited;
     return number;
   }
@@ -356,6 +388,7 @@ export class Leader {
   flush(): void {
     const { horizon, store, ownStream } = this.#context;
     const { lagging, pending } = this.#streams;
+    this.#appendTrailingEntries('all');
     if (lagging.size > 0) for (const stream of lagging) this.#catchUp.advance(stream);
     if (horizon.stamp > ownStream.horizon) this.#raiseHorizon();
     if (this.#turnHasAppend) this.#trackOwnSync(ownStream.number);
@@ -400,8 +433,9 @@ export class Leader {
   }
 
   /** Sends the append being assembled. Later entries get the next append number. */
-  sendAppend(): void {
+  sendAppend(scope: TrailingScope = 'all'): void {
     const { nowMs, outbox, ownStream } = this.#context;
+    this.#appendTrailingEntries(scope);
     this.#isAppendOpen = false;
     if (this.#streams.pending.length === 0) return;
     const { committed, horizon, number } = ownStream;
@@ -417,9 +451,9 @@ export class Leader {
    * Makes room for more entries: sends the replication message being assembled if it has grown beyond `maxBytes` or
    * `FULL_APPEND_BYTES` for any follower.
    */
-  #makeRoom(maxBytes: number): void {
+  #makeRoom(maxBytes: number, scope: TrailingScope): void {
     for (const { sizeBytes } of this.#streams.pending) {
-      if (sizeBytes > 0 && sizeBytes > Math.min(maxBytes, FULL_APPEND_BYTES)) return this.sendAppend();
+      if (sizeBytes > 0 && sizeBytes > Math.min(maxBytes, FULL_APPEND_BYTES)) return this.sendAppend(scope);
     }
   }
 
@@ -436,6 +470,7 @@ export class Leader {
       'I1: a leader steps down before it promises a higher term',
     );
     const { flaws, outbox } = this.#context;
+    this.#appendTrailingEntries('all');
     if (state.touched > state.first && !isCommitted(state, state.touched)) this.#hasAbandoned = true;
     this.#commits.remove(state);
     this.#states.delete(state);
@@ -666,7 +701,7 @@ export class Leader {
    * assembled is already large, this method sends it first, because the next record may need up to 20 MiB.
    */
   nextNumber(): number {
-    this.#makeRoom(this.#context.options.messageBytes / 16);
+    this.#makeRoom(this.#context.options.messageBytes / 16, 'all');
     return this.#context.ownStream.number + (this.#isAppendOpen ? 0 : 1);
   }
 
