@@ -7,7 +7,7 @@
  * An `EngineKey` object describes a key without allocating its encoded form. Each caller reuses one object, and points
  * it at the bytes of a key. Those bytes must not change until the call that uses the object returns.
  */
-import { compareBytes, readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
+import { compareBytes, copyBytes, readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
 import { ringPositionOf } from '@torc/base/position';
 
 export const KEY_PREFIX_BYTES = 6;
@@ -168,19 +168,27 @@ export interface KeyRange {
 export function encodeKey(bucket: number, position: number, name: Uint8Array = NO_BYTES): Uint8Array {
   const key = new Uint8Array(KEY_PREFIX_BYTES + name.length);
   writeKeyPrefix(key, 0, bucket, position);
-  key.set(name, KEY_PREFIX_BYTES);
+  copyBytes(name, 0, name.length, key, KEY_PREFIX_BYTES);
   return key;
 }
 
 export function keyRangeOfBucket(bucket: number): KeyRange {
-  const from = Uint8Array.of(bucket >>> 8, bucket);
-  return bucket === 0xffff ? { from } : { from, to: Uint8Array.of((bucket + 1) >>> 8, bucket + 1) };
+  const from = encodeBucket(bucket);
+  return bucket === 0xffff ? { from } : { from, to: encodeBucket(bucket + 1) };
+}
+
+function encodeBucket(bucket: number): Uint8Array {
+  const key = new Uint8Array(2);
+  key[0] = bucket >>> 8;
+  key[1] = bucket;
+  return key;
 }
 
 /** The range of a database's keys whose ring positions are between `first` and `last`, inclusive. */
 export function keyRangeOfRingPositions(bucket: number, first: number, last: number): KeyRange {
   const from = encodeKey(bucket, first);
-  return last >= 0xffffffff ? { ...keyRangeOfBucket(bucket), from } : { from, to: encodeKey(bucket, last + 1) };
+  if (last < 0xffffffff) return { from, to: encodeKey(bucket, last + 1) };
+  return bucket === 0xffff ? { from } : { from, to: encodeBucket(bucket + 1) };
 }
 
 export function compareKeys(a: Uint8Array, b: Uint8Array): number {

@@ -1,11 +1,11 @@
 /** Loads the data of one case into one server, and times the case's requests there. */
-import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply } from '@torc/testkit/clients/reply-reader';
 import type { Cluster } from '../contenders/contender.ts';
 import { type Measurement, measureWithCpuTime } from '../pair.ts';
 import type { Case, Suite } from './cases.ts';
 import { PipelinedConnection } from './pipelined-connection.ts';
-import { commandNamesOf, encodeRequest, expand, type Size } from './template.ts';
+import { commandNamesOf, encodeRequest, expand, type Size, SIZES } from './template.ts';
 
 /** Requests are encoded before the time starts. They then repeat, unless each must be unique. */
 const MAX_ENCODED = { requests: 40_000, repeatedRequests: 2000, bytes: 16 * 1024 * 1024 };
@@ -86,8 +86,13 @@ export class CaseLoad {
 
   async #run(pipelines: readonly Buffer[], count: number, pipeline: number, commands: number): Promise<Measurement> {
     await using stack = new AsyncDisposableStack();
-    const open = async (): Promise<PipelinedConnection> =>
-      stack.use(await PipelinedConnection.open(this.#cluster.ports[0] as number));
+    const open = async (): Promise<PipelinedConnection> => {
+      const connection = stack.use(await PipelinedConnection.open(this.#cluster.ports[0] as number));
+      const { size, suite } = this.#workload;
+      const db = String(1 + SIZES.indexOf(size));
+      if (suite.hasOwnDatabase === true) await connection.exchange(encodeCommandAsResp(['SELECT', db]), 1);
+      return connection;
+    };
     const length = Math.min(this.#workload.size.connections, count);
     const connections = await Promise.all(Array.from({ length }, open));
     let sent = 0;

@@ -15,6 +15,8 @@ export interface Suite {
   readonly name: string;
   /** These run once for each key, before each case. */
   readonly data: readonly string[];
+  /** Whether each size has a database of its own, so that the keys which other cases have deleted are not in it. */
+  readonly hasOwnDatabase?: boolean;
   /** By word, the command whose reply the word stands for. */
   readonly captures?: Readonly<Record<string, string>>;
   readonly cases: readonly (Case | string)[];
@@ -103,6 +105,14 @@ const keys: Suite = {
     'COPY h:# out:# REPLACE',
     'RESTORE out:# 0 PAYLOAD REPLACE',
     ...each('SORT SORT_RO', 'l:#'),
+  ],
+};
+
+const listings: Suite = {
+  name: 'listings',
+  hasOwnDatabase: true,
+  data: ['MSET [k:#:% value] [deleted:#:% value]', 'DEL [deleted:#:%]', 'HSET h:# {f% value}', 'RPUSH l:# {@}'],
+  cases: [
     'DBSIZE',
     'RANDOMKEY',
     'KEYS k:0:*',
@@ -289,6 +299,7 @@ export const SUITES: readonly Suite[] = [
   strings,
   bits,
   keys,
+  listings,
   hashes,
   sets,
   lists,

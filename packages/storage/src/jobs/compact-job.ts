@@ -45,14 +45,14 @@ export async function compactJob(
 
 /** Reads one of the sorted runs that the compaction merges. It keeps only one table open at a time. */
 class InputRun {
-  readonly cursor: SortedRunCursor;
+  readonly cursor: Cursor;
   readonly #ports: WorkerResources;
   #table: Table | undefined;
   #reader: ReadAhead | LargeBlockCursor | undefined;
 
   constructor(ports: WorkerResources, tables: readonly JobInputTable[], from: Uint8Array) {
     this.#ports = ports;
-    this.cursor = new SortedRunCursor(tables.map((one) => ({ ...one, open: () => this.#open(one, from) })));
+    this.cursor = new SortedRunCursor(tables, (one) => this.#open(one, from));
   }
 
   close(): void {

@@ -17,6 +17,8 @@ import {
   type CursorResultCode,
   CURSOR_NEEDS_DISK_READ,
 } from '../cursor.ts';
+import { offsetOfArenaRef } from './arena.ts';
+import { ENTRY_HEADER_BYTES, KEY_LENGTH_MASK } from './entry-layout.ts';
 import { INDEX_KEY_RANGES_PER_BUCKET } from './ordered-key-index.ts';
 import type { Memtable } from './memtable.ts';
 import type { LazilySortedKeys } from './lazily-sorted-keys.ts';
@@ -35,11 +37,9 @@ export class MemtableCursor implements Cursor {
   /** The number (low 32 bits only) of the log batch that wrote the current entry. */
   batch = 0;
   readonly #memtable: Memtable;
-  /**
-   * The number of keys that each part had when the cursor first came to it, so that new keys cannot make it pause for
-   * ever. Undefined if the cursor may not pause.
-   */
-  readonly #neededKeys: Map<LazilySortedKeys, number> | undefined;
+  readonly #mayPause: boolean;
+  /** The number of keys that each part had when the cursor began to sort it, so that new keys cannot prolong that. */
+  #neededKeys: Map<LazilySortedKeys, number> | undefined;
   readonly #snapshotBatch: number;
   /**
    * The numbers of the databases (buckets) that had keys in the memtable at the last seek. The list is not updated
@@ -61,7 +61,7 @@ export class MemtableCursor implements Cursor {
   constructor(memtable: Memtable, snapshotBatch = -1, mayPause = false) {
     this.#memtable = memtable;
     this.#snapshotBatch = snapshotBatch;
-    this.#neededKeys = mayPause ? new Map() : undefined;
+    this.#mayPause = mayPause;
   }
 
   seek(key: Uint8Array, start: number, end: number): CursorResultCode {
@@ -114,13 +114,12 @@ export class MemtableCursor implements Cursor {
   }
 
   #sort(keys: LazilySortedKeys): boolean {
-    const needed = this.#neededKeys;
-    if (needed === undefined) {
+    if (!this.#mayPause) {
       while (!keys.sortSome(keys.count));
       return true;
     }
-    if (!needed.has(keys)) needed.set(keys, keys.count);
-    return keys.sortSome(needed.get(keys) as number);
+    this.#neededKeys ??= new Map();
+    return keys.sortSome(this.#neededKeys.getOrInsert(keys, keys.count));
   }
 
   #advanceToVisible(): CursorResultCode {
@@ -149,13 +148,14 @@ export class MemtableCursor implements Cursor {
     this.#refs[this.#index] = newest;
     const ref = this.#snapshotBatch < 0 ? newest : table.visibleAt(newest, this.#snapshotBatch);
     if (ref === 0) return false;
-    this.batch = table.batchOf(ref);
-    this.keyBytes = table.bytesOf(ref);
-    this.keyStart = table.keyAt(ref);
-    this.keyEnd = table.recordAt(ref);
-    this.recordBytes = this.keyBytes;
-    this.recordStart = this.keyEnd;
-    this.recordEnd = this.keyEnd + table.recordBytes(ref);
+    const words = table.wordsOf(ref);
+    const at = offsetOfArenaRef(ref);
+    const bytes = table.bytesOf(ref);
+    this.batch = words.getUint32(at + 4, true);
+    if (this.keyBytes !== bytes) this.keyBytes = this.recordBytes = bytes;
+    this.keyStart = at + ENTRY_HEADER_BYTES;
+    this.keyEnd = this.recordStart = this.keyStart + (words.getInt32(at + 8, true) & KEY_LENGTH_MASK);
+    this.recordEnd = this.keyEnd + words.getInt32(at + 12, true);
     return true;
   }
 

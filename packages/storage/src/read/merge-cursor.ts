@@ -70,18 +70,18 @@ export class MergeCursor implements Cursor {
   recordBytes: Uint8Array = NO_BYTES;
   recordStart = 0;
   recordEnd = 0;
-  readonly #sources: readonly Source[];
+  readonly #sources: Source[] = [];
   /**
    * The indexes of the source cursors (0 is the newest), sorted by each cursor's current key. Only the first `#active`
    * elements are in use.
    */
-  readonly #order: Int32Array;
+  readonly #order: number[] = [];
   /**
    * The prefix of each source cursor's current key, as a number, indexed by source (0 is the newest). Comparing these
    * numbers decides nearly every key comparison.
    */
-  readonly #prefixes: Float64Array;
-  readonly #ties: Uint8Array;
+  readonly #prefixes: number[] = [];
+  readonly #ties: number[] = [0];
   #active = 0;
   /** Number of sources that are still at the current key. */
   #group = 0;
@@ -94,11 +94,14 @@ export class MergeCursor implements Cursor {
 
   /** `sources` must be ordered newest first. */
   constructor(sources: readonly Cursor[]) {
-    this.#sources = sources.map((cursor, age) => new Source(cursor, age));
-    this.#order = new Int32Array(sources.length);
-    this.#prefixes = new Float64Array(sources.length);
+    // Plain arrays, because a listing of a few keys would spend much of its time on creating typed ones.
+    for (const cursor of sources) {
+      this.#sources.push(new Source(cursor, this.#sources.length));
+      this.#order.push(0);
+      this.#prefixes.push(Number.NaN);
+      this.#ties.push(0);
+    }
     this.#sought = sources.length;
-    this.#ties = new Uint8Array(sources.length + 1);
   }
 
   get wants(): BlockRequest | undefined {

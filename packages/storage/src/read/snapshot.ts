@@ -9,7 +9,7 @@ import { BoundedCursor } from './bounded-cursor.ts';
 import type { Cursor } from '../cursor.ts';
 import type { DeletedRangeReader, NamedKeys } from './deleted-ranges.ts';
 import { MergeCursor } from './merge-cursor.ts';
-import { SortedRunCursor } from './sorted-run-cursor.ts';
+import { SortedRunCursor, type SortedRunTable } from './sorted-run-cursor.ts';
 import type { EngineParts } from '../engine-parts.ts';
 import { hideFlushedRecords, pendingStampAt, type PendingFlushStamps } from '../flush-marks/hiding-cursor.ts';
 import { NO_PENDING_FLUSHES } from '../flush-marks/pending-marks.ts';
@@ -20,7 +20,7 @@ import type { BlockSource } from '../sstable/block-source.ts';
 import { withStubsOutside } from '../sstable/block-stub.ts';
 import { TableCursor } from '../sstable/table-cursor.ts';
 import type { Version } from '../version/version-set.ts';
-import type { SortedRun } from '../version/version.ts';
+import type { LiveTable, SortedRun } from '../version/version.ts';
 
 const EVERYTHING: KeyRange = { from: new Uint8Array(0) };
 
@@ -114,10 +114,14 @@ export class Snapshot {
   cursor(range: KeyRange = EVERYTHING, blocks: BlockSource = this.#parts.blocks): Cursor {
     assert(!this.#isClosed, 'a snapshot was read after it was closed');
     const source = withStubsOutside([range], blocks);
-    const runs = this.#version.runs.map((run) =>
-      cursorOverSortedRun(run, source, this.#skipsMoved ? this.#parts : undefined),
+    const cursors = this.#inMemory(true);
+    for (const run of this.#version.runs)
+      cursors.push(cursorOverSortedRun(run, source, this.#skipsMoved ? this.#parts : undefined));
+    const stored = new BoundedCursor(
+      cursors.length === 1 ? (cursors[0] as Cursor) : new MergeCursor(cursors),
+      range,
+      [],
     );
-    const stored = new BoundedCursor(new MergeCursor([...this.#inMemory(true), ...runs]), range, []);
     return hideFlushedRecords(stored, this.#flushStamps);
   }
 
@@ -133,7 +137,7 @@ export class Snapshot {
 
   /** The memtables that this snapshot reads, newest first, each with its newest visible batch, or -1 for all. */
   get memtables(): readonly { readonly memtable: Memtable; readonly batch: number }[] {
-    return this.#memtables.map((held) => ({ memtable: held.memtable, batch: held === this.active ? this.batch : -1 }));
+    return this.#memtables.map((held) => ({ memtable: held.memtable, batch: this.#batchOf(held) }));
   }
 
   /** Whether a flush had hidden the key's stored record, of which only the header is read. */
@@ -152,7 +156,11 @@ export class Snapshot {
   }
 
   #inMemory(mayPause: boolean): Cursor[] {
-    return this.memtables.map(({ memtable, batch }) => new MemtableCursor(memtable, batch, mayPause));
+    return this.#memtables.map((held) => new MemtableCursor(held.memtable, this.#batchOf(held), mayPause));
+  }
+
+  #batchOf(held: RefCountedMemtable): number {
+    return held === this.active ? this.batch : -1;
   }
 }
 
@@ -174,15 +182,25 @@ export function cursorOverCurrentData(parts: EngineParts, range: KeyRange, block
  * was taken.
  */
 export function cursorOverSortedRun(run: SortedRun, blocks: BlockSource, skipsMovedIn?: EngineParts): Cursor {
-  const tables = run.tables.map(({ placed: { meta, holes }, table }) => ({
-    firstKey: meta.firstKey,
-    lastKey: meta.lastKey,
-    open: (): Cursor => {
+  return new SortedRunCursor(
+    TABLES_OF_RUNS.getOrInsertComputed(run, tablesOf),
+    ({ placed: { meta, holes }, table }) => {
       const cursor = new TableCursor(table, blocks, holes);
       const now = skipsMovedIn?.manifest.contents.tables.get(meta.number);
       if (now !== undefined) return new BoundedCursor(cursor, EVERYTHING, now.holes);
       return holes.length === 0 ? cursor : new BoundedCursor(cursor, EVERYTHING, holes);
     },
+  );
+}
+
+/** A run never changes. Listing its tables for each cursor would make a page of a scan cost as much as all tables. */
+const TABLES_OF_RUNS = new WeakMap<SortedRun, readonly (LiveTable & SortedRunTable)[]>();
+
+function tablesOf(run: SortedRun): (LiveTable & SortedRunTable)[] {
+  return run.tables.map(({ placed, table }) => ({
+    placed,
+    table,
+    firstKey: placed.meta.firstKey,
+    lastKey: placed.meta.lastKey,
   }));
-  return new SortedRunCursor(tables);
 }

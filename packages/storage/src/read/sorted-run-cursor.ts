@@ -18,14 +18,14 @@ export interface SortedRunTable {
   /** The table's key range. Both bounds are inclusive. */
   readonly firstKey: Uint8Array;
   readonly lastKey: Uint8Array;
-  open(): Cursor;
 }
 
 /** An empty cursor, used until the first table is opened. */
 const NO_TABLE: Cursor = new MergeCursor([]);
 
-export class SortedRunCursor implements Cursor {
-  readonly #tables: readonly SortedRunTable[];
+export class SortedRunCursor<Table extends SortedRunTable> implements Cursor {
+  readonly #tables: readonly Table[];
+  readonly #openTable: (table: Table) => Cursor;
   #cursor: Cursor = NO_TABLE;
   /** Index of the table that `#cursor` reads, or -1 if no table has been opened yet. */
   #opened = -1;
@@ -40,8 +40,9 @@ export class SortedRunCursor implements Cursor {
    * `tables` must be in key order. A table's cursor may return a narrower range of keys than the table's `firstKey` and
    * `lastKey` suggest.
    */
-  constructor(tables: readonly SortedRunTable[]) {
+  constructor(tables: readonly Table[], open: (table: Table) => Cursor) {
     this.#tables = tables;
+    this.#openTable = open;
   }
 
   get keyBytes(): Uint8Array {
@@ -119,7 +120,7 @@ export class SortedRunCursor implements Cursor {
   /** Returns the current table's cursor, opening it if needed. */
   #open(): Cursor {
     if (this.#opened !== this.#at) {
-      this.#cursor = (this.#tables[this.#at] as SortedRunTable).open();
+      this.#cursor = this.#openTable(this.#tables[this.#at] as Table);
       this.#opened = this.#at;
     }
     return this.#cursor;

@@ -6,18 +6,20 @@
  */
 import { compareBytes, copyBytes, copyBetweenDataViews, readU32, dataViewOf } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
+import { allocateSlabBytes } from '@torc/base/slab';
 import type { TableIdentity } from './block-source.ts';
 import { restartArrayOffset, restartCount, seekRestart } from './data-block.ts';
 import { DataEntry } from './data-entry.ts';
 import { MAX_KEY_BYTES } from './limits.ts';
 
 const NO_BYTES = new Uint8Array(0);
-const FIRST_KEY_BYTES = 256;
+const NO_WORDS = dataViewOf(NO_BYTES);
+const FIRST_KEY_BYTES = 64;
 /** Blocks up to this size are copied into a reused array. */
 const KEEP_BYTES = 1024 * 1024;
 
 export class BlockCursor {
-  keyBytes: Uint8Array = new Uint8Array(FIRST_KEY_BYTES);
+  keyBytes: Uint8Array = NO_BYTES;
   keyEnd = 0;
   /** The array that holds the block, starting at offset 0. Successive copied blocks reuse the same array. */
   bytes: Uint8Array = NO_BYTES;
@@ -25,8 +27,8 @@ export class BlockCursor {
   readonly entry: DataEntry = new DataEntry();
   readonly #owner: TableIdentity;
   #block: Uint8Array = NO_BYTES;
-  #words = dataViewOf(this.bytes);
-  #keyWords = dataViewOf(this.keyBytes);
+  #words = NO_WORDS;
+  #keyWords = NO_WORDS;
   #offset = 0;
   #copy: Uint8Array = NO_BYTES;
   #entriesEnd = 0;
@@ -61,7 +63,7 @@ export class BlockCursor {
     if (this.#block.length <= KEEP_BYTES) return;
     this.bytes = NO_BYTES;
     this.#block = NO_BYTES;
-    this.#words = dataViewOf(NO_BYTES);
+    this.#words = NO_WORDS;
   }
 
   first(): true {
@@ -132,7 +134,7 @@ export class BlockCursor {
     const keyEnd = entry.shared + entry.suffixEnd - entry.suffixStart;
     if (keyEnd > MAX_KEY_BYTES) throw this.#damaged();
     if (keyEnd > this.keyBytes.length) {
-      const larger = new Uint8Array(2 * keyEnd);
+      const larger = allocateSlabBytes(Math.max(FIRST_KEY_BYTES, 2 * keyEnd));
       copyBytes(this.keyBytes, 0, entry.shared, larger, 0);
       this.keyBytes = larger;
       this.#keyWords = dataViewOf(larger);
@@ -144,6 +146,8 @@ export class BlockCursor {
 
   #copied(block: Uint8Array): Uint8Array {
     if (block.length > KEEP_BYTES) return block.slice();
+    // A short listing reads only one block, so the first copy gets no spare room.
+    if (this.#copy === NO_BYTES) return (this.#copy = new Uint8Array(block));
     if (block.length > this.#copy.length) this.#copy = new Uint8Array(Math.min(KEEP_BYTES, 2 * block.length));
     this.#copy.set(block);
     return this.#copy;

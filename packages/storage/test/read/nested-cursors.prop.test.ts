@@ -7,6 +7,7 @@ import * as fc from 'fast-check';
 import type { ArrayEntry } from './array-cursor.ts';
 import { BoundedCursor } from '../../src/read/bounded-cursor.ts';
 import { MergeCursor } from '../../src/read/merge-cursor.ts';
+import type { Cursor } from '../../src/cursor.ts';
 import { SortedRunCursor, type SortedRunTable } from '../../src/read/sorted-run-cursor.ts';
 import { ALWAYS_NEEDS_DISK, cyclicDiskMisses, FlakyCursor, type DiskMissSchedule } from './flaky-cursor.ts';
 import {
@@ -19,6 +20,10 @@ import {
   checkCursorCalls,
 } from './cursor-calls.ts';
 
+type OpenableTable = SortedRunTable & { open(): Cursor };
+
+const openTable = (table: OpenableTable): Cursor => table.open();
+
 const FROM = KEYS[1] as Uint8Array;
 const TO = KEYS[11] as Uint8Array;
 
@@ -26,8 +31,8 @@ const TO = KEYS[11] as Uint8Array;
 function runOf(
   entries: readonly ArrayEntry[],
   delays: DiskMissSchedule,
-): { tables: SortedRunTable[]; seen: ArrayEntry[] } {
-  const tables: SortedRunTable[] = [];
+): { tables: OpenableTable[]; seen: ArrayEntry[] } {
+  const tables: OpenableTable[] = [];
   const seen: ArrayEntry[] = [];
   for (let at = 0; at < entries.length; at += 3) {
     const [first, hidden, last] = entries.slice(at, at + 3);
@@ -53,7 +58,7 @@ for (const [name, delaysFrom] of [
     await fc.assert(
       fc.property(anySources, anyDiskMisses, anyCursorCalls, (sources, numbers, program) => {
         const runs = sources.map((entries) => runOf(entries, delaysFrom(numbers)));
-        const merged = new MergeCursor(runs.map(({ tables }) => new SortedRunCursor(tables)));
+        const merged = new MergeCursor(runs.map(({ tables }) => new SortedRunCursor(tables, openTable)));
         const expected = mergeModel(runs.map(({ seen }) => seen)).filter(
           ({ key }) => compareKeys(key, FROM) >= 0 && compareKeys(key, TO) < 0,
         );

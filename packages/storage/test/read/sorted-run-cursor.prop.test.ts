@@ -3,6 +3,7 @@ import { test } from 'node:test';
 import * as fc from 'fast-check';
 import type { ArrayEntry } from './array-cursor.ts';
 import { CURSOR_AT_END, CURSOR_AT_ENTRY } from '../../src/cursor.ts';
+import type { Cursor } from '../../src/cursor.ts';
 import { SortedRunCursor, type SortedRunTable } from '../../src/read/sorted-run-cursor.ts';
 import {
   ALWAYS_NEEDS_DISK,
@@ -12,6 +13,10 @@ import {
   type DiskMissSchedule,
 } from './flaky-cursor.ts';
 import { anyDiskMisses, anyEntries, anyCursorCalls, KEYS, checkCursorCalls } from './cursor-calls.ts';
+
+type OpenableTable = SortedRunTable & { open(): Cursor };
+
+const openTable = (table: OpenableTable): Cursor => table.open();
 
 interface Shape {
   /** The number of entries in each table. */
@@ -25,8 +30,8 @@ const anyShape: fc.Arbitrary<Shape> = fc.record({
   hidden: fc.array(fc.nat({ max: 9 }), { maxLength: 5 }),
 });
 
-function tablesOf(entries: readonly ArrayEntry[], shape: Shape, delays: DiskMissSchedule): SortedRunTable[] {
-  const tables: SortedRunTable[] = [];
+function tablesOf(entries: readonly ArrayEntry[], shape: Shape, delays: DiskMissSchedule): OpenableTable[] {
+  const tables: OpenableTable[] = [];
   for (let at = 0, table = 0; at < entries.length; table += 1) {
     const of = entries.slice(at, at + (shape.lengths[table] as number));
     const shown = of.filter((entry) => !shape.hidden.includes(entries.indexOf(entry)));
@@ -49,7 +54,11 @@ for (const [name, delaysFrom] of [
     await fc.assert(
       fc.property(anyEntries, anyShape, anyDiskMisses, anyCursorCalls, (entries, shape, numbers, program) => {
         const expected = entries.filter((_, at) => !shape.hidden.includes(at));
-        checkCursorCalls(new SortedRunCursor(tablesOf(entries, shape, delaysFrom(numbers))), expected, program);
+        checkCursorCalls(
+          new SortedRunCursor(tablesOf(entries, shape, delaysFrom(numbers)), openTable),
+          expected,
+          program,
+        );
       }),
       { numRuns: 1000, seed: 7 },
     );
@@ -66,7 +75,7 @@ test('a run cursor opens each table once, when it reaches that table', () => {
       return new FlakyCursor([{ key, record: new Uint8Array(40) }], NEVER_NEEDS_DISK);
     },
   }));
-  const cursor = new SortedRunCursor(tables);
+  const cursor = new SortedRunCursor(tables, openTable);
   assert.equal(opened, 0);
   const third = KEYS[2] as Uint8Array;
   assert.equal(cursor.seek(third, 0, third.length), CURSOR_AT_ENTRY);
@@ -78,6 +87,6 @@ test('a run cursor opens each table once, when it reaches that table', () => {
 });
 
 test('a cursor over a sorted run returns no entry before its first seek', () => {
-  const cursor = new SortedRunCursor(tablesOf([], { lengths: [], hidden: [] }, NEVER_NEEDS_DISK));
+  const cursor = new SortedRunCursor(tablesOf([], { lengths: [], hidden: [] }, NEVER_NEEDS_DISK), openTable);
   assert.deepEqual([cursor.next(), cursor.keyEnd], [CURSOR_AT_END, 0]);
 });
