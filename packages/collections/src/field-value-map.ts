@@ -11,6 +11,7 @@ import { CompositeTreeKeyBuffer } from './tree-key-buffer.ts';
 import type { CollectionHeadRecord } from './pages/head.ts';
 import { EMPTY_SPAN, type ByteSpan } from './pages/span.ts';
 import type { Cursor } from './tree/cursor.ts';
+import { EditQueue } from './tree/edit-queue.ts';
 import type { Tree } from './tree/tree.ts';
 
 const HASH_BYTES = 4;
@@ -34,6 +35,7 @@ export class FieldValueMap {
   readonly #head: CollectionHeadRecord;
   /** The hash value of the field that was last passed to `find`. */
   #hash = 0;
+  #queue: EditQueue | undefined;
 
   constructor(tree: Tree) {
     this.#tree = tree;
@@ -98,6 +100,22 @@ export class FieldValueMap {
     return isPresent;
   }
 
+  /** Like `set`, and faster for many fields. The change may stay invisible until `flush`. */
+  queueSet(field: ByteSpan, value: ByteSpan): void {
+    if (this.#head.isHashed) this.#editQueue().put(keyOf(this.#head.hash(field), field), value);
+    else this.set(field, value);
+  }
+
+  /** Like `delete`. See `queueSet`. */
+  queueDelete(field: ByteSpan): void {
+    if (this.#head.isHashed) this.#editQueue().delete(keyOf(this.#head.hash(field), field));
+    else this.delete(field);
+  }
+
+  flush(): void {
+    this.#queue?.flush();
+  }
+
   /**
    * Calls `visit` with the cursor at each of about `count` entries, starting at the scan cursor `from`. Returns the
    * scan cursor from which to continue, or 0 at the end. A scan needs no other state, so it visits every field that is
@@ -135,7 +153,12 @@ export class FieldValueMap {
     }
     this.#tree.removeRange(0, entries.length);
     this.#head.setHashed();
-    for (const [field, value] of entries) this.set(field, value);
+    for (const [field, value] of entries) this.queueSet(field, value);
+    this.flush();
+  }
+
+  #editQueue(): EditQueue {
+    return (this.#queue ??= new EditQueue(this.#tree));
   }
 
   #convertAndSet(field: ByteSpan, value: ByteSpan): void {

@@ -12,7 +12,9 @@ import {
   TINY_TREE_SIZE_LIMITS_FOR_TESTS,
   type TreeSizeLimits,
 } from '../src/pages/tree-size-limits.ts';
+import { EditQueue } from '../src/tree/edit-queue.ts';
 import type { Tree } from '../src/tree/tree.ts';
+import { pushElements } from '../src/types/list.ts';
 import { MemoryStore } from './memory-store.ts';
 
 type Entry = readonly [key: string, value: string];
@@ -70,10 +72,35 @@ function editSorted(collection: Collection, model: Entry[], random: SimRandom, g
   }
 }
 
+function editThroughQueue(collection: Collection, model: Entry[], random: SimRandom, grows: boolean): void {
+  const queue = new EditQueue(collection.tree(0));
+  const entries = new Map(model);
+  const first = random.below(model.length + 1);
+  for (let n = 0, count = random.below(4) === 0 ? random.below(100) : 3; n < count; n += 1) {
+    const key = (random.below(grows ? 4 : 1) === 0 ? model[first + n]?.[0] : undefined) ?? drawKey(random);
+    if (random.below(8) < (grows ? 7 : 1)) {
+      const value = drawValue(random);
+      queue.put(span(key), span(value));
+      entries.set(key, value);
+    } else {
+      queue.delete(span(key));
+      entries.delete(key);
+    }
+  }
+  queue.flush();
+  model.splice(0, model.length, ...[...entries].sort(([a], [b]) => (a < b ? -1 : 1)));
+}
+
 function editList(collection: Collection, model: Entry[], random: SimRandom, grows: boolean): void {
   const tree = collection.tree(0);
   const rank = [0, model.length, random.below(model.length + 1)][random.below(3)] as number;
   const value = drawValue(random);
+  if (grows && random.below(20) === 0) {
+    const values = Array.from({ length: random.below(60) }, () => drawValue(random));
+    pushElements(collection, rank === 0 ? 'left' : 'right', values.map(span));
+    for (const one of values) model.splice(rank === 0 ? 0 : model.length, 0, ['', one]);
+    return;
+  }
   if (model.length === 0 || random.below(5) < (grows ? 4 : 1)) {
     tree.insertAt(rank, EMPTY_SPAN, span(value));
     model.splice(rank, 0, ['', value]);
@@ -154,6 +181,9 @@ describe('tree', () => {
   })) {
     test(`a sorted tree with ${name} pages behaves like a sorted array`, () => {
       for (let seed = 1; seed <= SEEDS; seed += 1) compareWithArray(sizes, seed, editSorted);
+    });
+    test(`queued edits of a sorted tree with ${name} pages take effect as if made in order`, () => {
+      for (let seed = 1; seed <= SEEDS; seed += 1) compareWithArray(sizes, seed, editThroughQueue);
     });
     test(`a tree indexed by position, with ${name} pages, matches an array under random edits`, () => {
       for (let seed = 1; seed <= SEEDS; seed += 1) compareWithArray(sizes, seed, editList);

@@ -4,10 +4,10 @@
  */
 import type { ByteRange } from '@torc/base/byte-range';
 
-const SLOTS = 256;
+const SLOTS = 1024;
 
 /** Larger pages hold single values, which are rarely read twice. */
-const MAX_PAGE_BYTES = 4096;
+const MAX_PAGE_BYTES = 2048;
 
 export class RecentPages {
   readonly #numbers = new Array<number>(SLOTS).fill(-1);

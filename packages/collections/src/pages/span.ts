@@ -52,7 +52,18 @@ export class ByteSpan {
   }
 
   compare(other: ByteSpan): number {
-    return compareBytes(this.bytes, this.start, this.end, other.bytes, other.start, other.end);
+    return this.compareWith(other.bytes, other.words, other.start, other.end);
+  }
+
+  /** Like `compare`. Keys often share their beginning, such as a time, so equal words are skipped first. */
+  compareWith(bytes: Uint8Array, words: DataView | undefined, start: number, end: number): number {
+    const own = this.words;
+    let at = 0;
+    if (own !== undefined && words !== undefined) {
+      const last = Math.min(this.end - this.start, end - start) - 4;
+      while (at <= last && own.getInt32(this.start + at, true) === words.getInt32(start + at, true)) at += 4;
+    }
+    return compareBytes(this.bytes, this.start + at, this.end, bytes, start + at, end);
   }
 }
 

@@ -24,7 +24,7 @@ export const DEFAULT_TREE_SIZE_LIMITS: TreeSizeLimits = {
   innerBytes: 2048,
   rootBytes: 2048,
   inlineBytes: 512,
-  directRemovals: 1024,
+  directRemovals: 128,
   pagedStringBytes: 32 * 1024,
   stringPageBytes: 2048,
 };

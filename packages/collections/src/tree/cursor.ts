@@ -7,13 +7,21 @@
  */
 import { assert } from '@torc/base/assert';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
-import type { ByteSpan } from '../pages/span.ts';
+import { type ByteSpan, EMPTY_SPAN } from '../pages/span.ts';
 import { freeOverflowPages, keyOf, valueLength, valueOf } from './entry.ts';
 import { insertEntry, replaceValue } from './insertion.ts';
-import { Node, keyPrefixOf } from './node.ts';
+import { insertIntoLeaf, mergeIntoLeaf, type TreeEdit } from './leaf-merge.ts';
+import { Node } from './node.ts';
 import { removeNodeSlots } from './removal.ts';
 import type { Root } from './root.ts';
-import { searchLeafLinearly, searchInner, searchLeaf, findChildByRank, UnsortedLeafIndex } from './search.ts';
+import {
+  searchLeafLinearly,
+  searchInner,
+  searchLeaf,
+  searchPrefixOf,
+  findChildByRank,
+  UnsortedLeafIndex,
+} from './search.ts';
 
 /** A subtree that no longer belongs to its tree, and whose pages have not been freed yet. */
 export interface Subtree {
@@ -49,7 +57,7 @@ export class Cursor {
 
   /** Moves to the entry with this key. If there is none, returns false, and `insert` will put the key in its place. */
   find(key: ByteSpan): boolean {
-    const prefix = keyPrefixOf(key);
+    const prefix = searchPrefixOf(key);
     let node = this.#openRoot();
     while (node.level > 0) {
       searchInner(node, key, prefix);
@@ -169,6 +177,25 @@ export class Cursor {
     insertEntry(this.#path, this.#depth, key, value);
   }
 
+  /** Like `insert` with an empty key, for one or more of the values from `first` on. See `insertIntoLeaf`. */
+  insertValues(values: readonly ByteSpan[], first: number, isReverse: boolean): number {
+    this.#current();
+    const count = first + 1 < values.length ? insertIntoLeaf(this.#path, this.#depth, values, first, isReverse) : 0;
+    if (count === 0) this.insert(EMPTY_SPAN, values[first] as ByteSpan);
+    return Math.max(count, 1);
+  }
+
+  /** Makes one or more of the edits from `first` on, whose keys must ascend. Returns their number. */
+  merge(edits: readonly TreeEdit[], first: number): number {
+    const { key, value } = edits[first] as TreeEdit;
+    const isPresent = this.find(key);
+    const count = mergeIntoLeaf(this.#path, this.#depth, edits, first, isPresent);
+    if (count > 0) return count;
+    if (isPresent) this.replace(value as ByteSpan);
+    else this.insert(key, value as ByteSpan);
+    return 1;
+  }
+
   replace(value: ByteSpan): void {
     this.#atEntry();
     replaceValue(this.#path, this.#depth, value);
@@ -211,13 +238,18 @@ export class Cursor {
   #openRoot(): Node {
     const { edits, head } = this.#root;
     const node = this.#path[0] as Node;
+    this.#depth = 0;
+    // The path through a collection that has never been edited is still open.
+    if (head.edits === 0 && this.#headEdits === 0) {
+      head.assertNotReleased();
+      return (this.#leaf = node);
+    }
     if (this.#treeEdits !== edits) {
       this.#treeEdits = edits;
       this.#unsortedFinds = 0;
       this.#unsortedIndex = undefined;
     }
     this.#headEdits = head.edits;
-    this.#depth = 0;
     return (this.#leaf = node.openRoot());
   }
 
@@ -226,7 +258,8 @@ export class Cursor {
     const parent = this.#path[this.#depth] as Node;
     this.#depth += 1;
     const child = (this.#path[this.#depth] ??= new Node(this.#root));
-    return (this.#leaf = child.openChild(parent, parent.index));
+    const isOpen = this.#headEdits === 0 && child.page === parent.pageAt(parent.index);
+    return (this.#leaf = isOpen ? child : child.openChild(parent, parent.index));
   }
 
   #enterNextLeaf(): boolean {

@@ -5,7 +5,6 @@
  *     stub           the first `MAX_KEY_PREFIX_BYTES` of the key | u48 overflow page | u32 length of the whole key
  *     overflow page  u8 `OVERFLOW_PAGE_KIND` | the whole key, if the stub does not hold it | value
  */
-import { compareBytes } from '@torc/base/bytes';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import { type CollectionHeadRecord, readPageNumber, writePageNumber } from '../pages/head.ts';
 import { OVERFLOW_PAGE_KIND } from '../pages/page-store.ts';
@@ -38,14 +37,19 @@ export class LeafEntryToWrite {
   }
 
   writeSlot(words: DataView, at: number): void {
-    words.setUint32(at, keyPrefixOf(this.key));
-    words.setUint16(at + 4, this.bodyBytes, true);
-    words.setUint16(at + 6, this.key.length | this.#flags, true);
+    writeLeafSlot(words, at, this.key, this.rest.length, this.#flags);
   }
 
   writeBody(bytes: Uint8Array, words: DataView, at: number): void {
     this.rest.copyTo(bytes, words, this.key.copyTo(bytes, words, at));
   }
+}
+
+/** `restBytes` is the size of the body without the key. */
+export function writeLeafSlot(words: DataView, at: number, key: ByteSpan, restBytes: number, flags = 0): void {
+  words.setUint32(at, keyPrefixOf(key));
+  words.setUint16(at + 4, key.length + restBytes, true);
+  words.setUint16(at + 6, key.length | flags, true);
 }
 
 function fitsInline(leaf: Node, keyBytes: number, valueBytes: number, replacedBytes: number): boolean {
@@ -102,17 +106,8 @@ export function valueLength(leaf: Node, index: number): number {
 export function compareWithEntry(key: ByteSpan, leaf: Node, index: number): number {
   const bodyAt = leaf.bodyAt(index);
   const keyEnd = bodyAt + inlineKeyLength(leaf, index);
-  if (overflowKeyBytes(leaf, index, bodyAt) === 0) {
-    return compareBytes(key.bytes, key.start, key.end, leaf.bytes, bodyAt, keyEnd);
-  }
-  const order = compareBytes(
-    key.bytes,
-    key.start,
-    Math.min(key.end, key.start + MAX_KEY_PREFIX_BYTES),
-    leaf.bytes,
-    bodyAt,
-    keyEnd,
-  );
+  if (overflowKeyBytes(leaf, index, bodyAt) === 0) return key.compareWith(leaf.bytes, leaf.words, bodyAt, keyEnd);
+  const order = key.slice(0, Math.min(key.length, MAX_KEY_PREFIX_BYTES)).compare(leaf.span(bodyAt, keyEnd));
   return order === 0 ? key.compare(keyOf(leaf, index, bodyAt)) : order;
 }
 

@@ -10,22 +10,27 @@ export function removeNodeSlots(path: readonly Node[], depth: number, slotCount:
   const bottom = path[depth] as Node;
   const removed = bottom.countOf(bottom.index, bottom.index + slotCount);
   bottom.removeSlots(bottom.index, bottom.index + slotCount);
+  updateAncestors(path, depth, -removed, merges);
+}
+
+/** Ends an edit of the node at `depth`, which has not outgrown its page. `added` may be negative. */
+export function updateAncestors(path: readonly Node[], depth: number, added: number, merges: boolean): void {
   let hasShrunk = true;
   for (let at = depth; at > 0; at -= 1) {
     const node = path[at] as Node;
     const parent = path[at - 1] as Node;
-    const count = node.count - removed;
+    const count = node.count + added;
     if (count === 0) {
       node.free();
       parent.removeSlots(parent.index, parent.index + 1);
       continue;
     }
     hasShrunk &&= merges && 4 * node.sizeBytes < maxNodeBytes(node) && mergeWithNeighbour(node, parent, count);
-    if (!hasShrunk) parent.setCount(parent.index, count);
+    if (!hasShrunk && added !== 0) parent.setCount(parent.index, count);
   }
   const root = path[0] as Node;
   if (root.level > 0 && root.slotCount <= 1) shortenTree(root);
-  root.root.finishEdit(-removed);
+  root.root.finishEdit(added);
 }
 
 /** Returns false, and changes nothing, if there is no neighbour with enough room. `node` has `count` entries. */

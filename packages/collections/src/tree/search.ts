@@ -4,26 +4,47 @@
  * A separator is greater than all keys to its left, and not greater than any key to its right. The exception is a
  * separator of `MAX_KEY_PREFIX_BYTES`, which may have been cut off: keys that begin with it may lie on both sides.
  */
-import { compareBytes, equalBytes } from '@torc/base/bytes';
+import { equalBytes } from '@torc/base/bytes';
 import { hash32 } from '@torc/base/hash';
 import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import type { ByteSpan } from '../pages/span.ts';
 import { compareWithEntry, inlineKeyLength, MAX_KEY_PREFIX_BYTES } from './entry.ts';
-import { INNER_SLOT_BYTES, LEAF_SLOT_BYTES, Node } from './node.ts';
+import { keyPrefixOf, LEAF_SLOT_BYTES, Node, NODE_HEADER_BYTES } from './node.ts';
 
 /** A node is smaller than 64 KiB, so the index of a slot fits into these bits. */
 const INDEX_BITS = 13;
 
-/** Finds the first entry whose key is at least `key`, and returns whether it is equal. `prefix` is `prefixOf(key)`. */
+/** Returns the first 31 bits of a key. V8 would allocate a number of 32 bits each time that it is passed on. */
+export function searchPrefixOf(key: ByteSpan): number {
+  return keyPrefixOf(key) >>> 1;
+}
+
+function slotPrefix(node: Node, index: number): number {
+  return node.words.getUint32(node.slotAt(index)) >>> 1;
+}
+
+/**
+ * Returns the first slot from `first` on whose prefix is at least `prefix`. Each step chooses its half by arithmetic,
+ * because the processor could not predict a branch.
+ */
+function firstSlotWithPrefix({ words, slotBytes, slotCount, start }: Node, first: number, prefix: number): number {
+  const beforeSlots = start + NODE_HEADER_BYTES - slotBytes;
+  let low = first;
+  for (let count = slotCount - first; count > 0; count >>>= 1) {
+    const half = (count + 1) >>> 1;
+    const other = words.getUint32((beforeSlots + Math.imul(low + half, slotBytes)) | 0) >>> 1;
+    low += half & ((other - prefix) >> 31);
+  }
+  return low;
+}
+
+/** Finds the first entry whose key is at least `key`, and returns whether it is equal. */
 export function searchLeaf(leaf: Node, key: ByteSpan, prefix: number): boolean {
-  const { words } = leaf;
-  const slots = leaf.slotAt(0);
-  let low = 0;
-  let high = leaf.slotCount;
+  let low = firstSlotWithPrefix(leaf, 0, prefix);
+  let high = endOfPrefix(leaf, low, prefix);
   while (low < high) {
     const middle = (low + high) >>> 1;
-    const other = words.getUint32(slots + middle * LEAF_SLOT_BYTES);
-    const order = prefix === other ? compareWithEntry(key, leaf, middle) : prefix < other ? -1 : 1;
+    const order = compareWithSlot(key, prefix, leaf, middle);
     if (order === 0) {
       leaf.index = middle;
       return true;
@@ -33,6 +54,17 @@ export function searchLeaf(leaf: Node, key: ByteSpan, prefix: number): boolean {
   }
   leaf.index = low;
   return false;
+}
+
+export function compareWithSlot(key: ByteSpan, prefix: number, leaf: Node, index: number): number {
+  return prefix - slotPrefix(leaf, index) || compareWithEntry(key, leaf, index);
+}
+
+/** Returns an upper bound for the slots with this prefix, which begin at `first`. Usually there is at most one. */
+function endOfPrefix(node: Node, first: number, prefix: number): number {
+  const { slotCount } = node;
+  if (first >= slotCount || slotPrefix(node, first) !== prefix) return first;
+  return first + 1 < slotCount && slotPrefix(node, first + 1) === prefix ? slotCount : first + 1;
 }
 
 /**
@@ -101,24 +133,33 @@ export class UnsortedLeafIndex {
 
 /** Finds the child in which `key` belongs. */
 export function searchInner(node: Node, key: ByteSpan, prefix: number): void {
-  const { words } = node;
-  const slots = node.slotAt(0);
-  let low = 1;
-  let high = node.slotCount;
+  let low = firstSlotWithPrefix(node, 1, prefix);
+  let high = endOfPrefix(node, low, prefix);
   while (low < high) {
     const middle = (low + high) >>> 1;
-    const other = words.getUint32(slots + middle * INNER_SLOT_BYTES);
-    if (prefix === other ? isBeforeChild(key, node, middle) : prefix < other) high = middle;
+    if (isBeforeChild(key, prefix, node, middle)) high = middle;
     else low = middle + 1;
   }
   node.index = low - 1;
 }
 
-function isBeforeChild(key: ByteSpan, node: Node, index: number): boolean {
+/** Whether a key that does not belong before the leaf at the end of `path` belongs into it. */
+export function isBeforeNextLeaf(path: readonly Node[], depth: number, key: ByteSpan, prefix: number): boolean {
+  for (let at = depth - 1; at >= 0; at -= 1) {
+    const node = path[at] as Node;
+    if (node.index + 1 < node.slotCount) return isBeforeChild(key, prefix, node, node.index + 1);
+  }
+  return true;
+}
+
+function isBeforeChild(key: ByteSpan, prefix: number, node: Node, index: number): boolean {
+  const other = slotPrefix(node, index);
+  if (prefix !== other) return prefix < other;
   const at = node.bodyAt(index);
   const length = node.bodyBytes(index);
-  const order = compareBytes(key.bytes, key.start, Math.min(key.end, key.start + length), node.bytes, at, at + length);
-  if (order !== 0 || length < MAX_KEY_PREFIX_BYTES) return order < 0;
+  if (length < MAX_KEY_PREFIX_BYTES) return key.compareWith(node.bytes, node.words, at, at + length) < 0;
+  const order = key.slice(0, Math.min(key.length, length)).compare(node.span(at, at + length));
+  if (order !== 0) return order < 0;
   const first = new Node(node.root).openChild(node, index);
   while (first.level > 0) first.openChild(first, 0);
   return compareWithEntry(key, first, 0) < 0;

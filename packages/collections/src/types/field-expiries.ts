@@ -10,6 +10,7 @@
 import { CompositeTreeKeyBuffer, readU48, writeU48 } from '../tree-key-buffer.ts';
 import { EMPTY_SPAN, type ByteSpan } from '../pages/span.ts';
 import type { Cursor } from '../tree/cursor.ts';
+import { EditQueue } from '../tree/edit-queue.ts';
 import type { Tree } from '../tree/tree.ts';
 
 const BY_TIME = 0;
@@ -26,27 +27,35 @@ export class FieldExpiries {
   readonly #tree: Tree;
   /** The cursor of the last `get`. `set` uses it to edit that field's entry without a second search. */
   #byField: Cursor | undefined;
+  /** The edits of the first half that `set` has not made yet. */
+  #byTime: EditQueue | undefined;
 
   constructor(tree: Tree) {
     this.#tree = tree;
   }
 
+  /** If false, no field has an expiry. Unlike `count`, it leaves the queued edits alone. */
+  get mayHaveAny(): boolean {
+    return this.#tree.count > 0;
+  }
+
   /** The number of fields that have an expiry. */
   get count(): number {
+    this.flush();
     return this.#tree.count / 2;
   }
 
   /** The number of fields whose expiry is at most `nowMs`. */
   countUntil(nowMs: number): number {
-    return this.#tree.count === 0 ? 0 : this.#tree.rankOf(timeKey(Math.floor(nowMs) + 1, EMPTY_SPAN));
+    return this.count === 0 ? 0 : this.#tree.rankOf(timeKey(Math.floor(nowMs) + 1, EMPTY_SPAN));
   }
 
   earliestMs(): number {
-    return this.#tree.count === 0 ? 0 : readTime(this.#keyAt(0), 1);
+    return this.count === 0 ? 0 : readTime(this.#keyAt(0), 1);
   }
 
   latestMs(): number {
-    return this.#tree.count === 0 ? 0 : readTime(this.#keyAt(this.count - 1), 1);
+    return this.count === 0 ? 0 : readTime(this.#keyAt(this.count - 1), 1);
   }
 
   /** Returns the latest expiry that is at most `nowMs`, or 0. */
@@ -72,20 +81,27 @@ export class FieldExpiries {
     return cursor.find(fieldKey(field)) ? readTime(cursor.value(), 0) : 0;
   }
 
-  /** Returns the previous expiry. `field` must not point into the collection. */
-  set(field: ByteSpan, expiresAtMs: number): number {
-    const tree = this.#tree;
-    const oldMs = this.get(field);
+  /**
+   * Returns the previous expiry. Pass it as `oldMs` if the preceding call was `get` for this field. `field` must not
+   * point into the collection. `flush` must follow the last call.
+   */
+  set(field: ByteSpan, expiresAtMs: number, oldMs: number = this.get(field)): number {
     if (oldMs === expiresAtMs) return oldMs;
+    const byTime = (this.#byTime ??= new EditQueue(this.#tree));
     if (expiresAtMs === 0) (this.#byField as Cursor).remove();
     else {
       const key = timeKey(expiresAtMs, field);
-      if (oldMs === 0) tree.put(fieldKey(field), key.slice(1, TIME_KEY_BYTES));
+      if (oldMs === 0) this.#tree.put(fieldKey(field), key.slice(1, TIME_KEY_BYTES));
       else (this.#byField as Cursor).replace(key.slice(1, TIME_KEY_BYTES));
-      tree.put(key, EMPTY_SPAN);
+      byTime.put(key, EMPTY_SPAN);
     }
-    if (oldMs !== 0) tree.delete(timeKey(oldMs, field));
+    if (oldMs !== 0) byTime.delete(timeKey(oldMs, field));
     return oldMs;
+  }
+
+  /** Completes the calls of `set`. The methods that count or look up times call it too. */
+  flush(): void {
+    this.#byTime?.flush();
   }
 
   #keyAt(rank: number): ByteSpan {

@@ -109,9 +109,22 @@ export class Hash {
     return this.#expiries.count === 0 ? 0 : this.#expiries.earliestAfter(this.nowMs);
   }
 
-  /** Sets the expiry of a live field, below 2^48. 0 removes it. */
-  setExpiry(field: ByteSpan, expiresAtMs: number): void {
-    const oldMs = this.#expiries.set(field, expiresAtMs);
+  /** Like `expiryOf`, for any field. Returns `undefined` if it is not live. */
+  findExpiry(field: ByteSpan): number | undefined {
+    const expiresAtMs = this.#expiries.get(field);
+    // By invariant 2, a field with an expiry needs no lookup in the map.
+    if (expiresAtMs === 0) return this.map.find(field) ? 0 : undefined;
+    if (expiresAtMs > this.nowMs) return expiresAtMs;
+    this.onExpired?.(field);
+    return undefined;
+  }
+
+  /**
+   * Sets the expiry of a live field, below 2^48. 0 removes it. `updateLifetime` must follow the last call. Directly
+   * after `findExpiry`, its result may be passed as `foundMs`, which saves a search.
+   */
+  setExpiry(field: ByteSpan, expiresAtMs: number, foundMs?: number): void {
+    const oldMs = this.#expiries.set(field, expiresAtMs, foundMs);
     if (oldMs !== 0 && (expiresAtMs === 0 || expiresAtMs > oldMs)) this.onProlonged?.(oldMs);
     if (expiresAtMs !== 0 && this.#earliestMs !== undefined) this.#earliestMs = Math.min(this.#earliestMs, expiresAtMs);
   }
@@ -126,7 +139,7 @@ export class Hash {
   delete(field: ByteSpan): boolean {
     if (!this.has(field)) return false;
     this.map.remove();
-    this.#expiries.set(field, 0);
+    this.#removeExpiry(field);
     return true;
   }
 
@@ -153,14 +166,18 @@ export class Hash {
 
   #isExpired(field: ByteSpan): boolean {
     // Skip the lookup of this field's expiry if even the earliest expiry is in the future.
-    if (this.#expiries.count === 0 || (this.#earliestMs ??= this.#expiries.earliestMs()) > this.nowMs) return false;
+    if (!this.#expiries.mayHaveAny || (this.#earliestMs ??= this.#expiries.earliestMs()) > this.nowMs) return false;
     const expiresAtMs = this.#expiries.get(field);
     return expiresAtMs !== 0 && expiresAtMs <= this.nowMs;
   }
 
   #remove(field: ByteSpan): void {
     if (!this.map.delete(field)) throw new DamagedCollectionError('an expiry belongs to no field');
-    this.#expiries.set(field, 0);
+    this.#removeExpiry(field);
+  }
+
+  #removeExpiry(field: ByteSpan): void {
+    if (this.#expiries.set(field, 0) !== 0) this.#expiries.flush();
   }
 }
 

@@ -16,6 +16,14 @@ export function pushElement(list: Collection, end: ListEnd, element: ByteSpan): 
   elements.insertAt(end === 'left' ? 0 : elements.count, EMPTY_SPAN, element);
 }
 
+/** Like `pushElement` for each element, and faster. */
+export function pushElements(list: Collection, end: ListEnd, values: readonly ByteSpan[]): void {
+  const elements = list.tree(ELEMENTS_TREE_INDEX);
+  const cursor = elements.cursor();
+  for (let at = 0; at < values.length; at += cursor.insertValues(values, at, end === 'left'))
+    cursor.seekRank(end === 'left' ? 0 : elements.count);
+}
+
 /** Removes `count` elements from one end, in O(log n). The list must have that many. */
 export function removeElements(list: Collection, end: ListEnd, count: number): void {
   list.trim(ELEMENTS_TREE_INDEX, end === 'left' ? 0 : list.tree(ELEMENTS_TREE_INDEX).count - count, count);

@@ -48,6 +48,12 @@ export class SetCollection {
     return true;
   }
 
+  /** Like `add`, and faster for many members. It may stay invisible until `map.flush`. */
+  queueAdd(member: ByteSpan): void {
+    if (this.collection.head.isHashed) this.map.queueSet(member, EMPTY_SPAN);
+    else this.add(member);
+  }
+
   /** Returns whether the member was present. */
   delete(member: ByteSpan): boolean {
     return this.map.delete(member);

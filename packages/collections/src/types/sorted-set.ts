@@ -17,6 +17,7 @@ import { DamagedCollectionError } from '../pages/damaged-collection-error.ts';
 import { EMPTY_SPAN, type ByteSpan } from '../pages/span.ts';
 import { type EmptyCollectionTemplate, emptyCollectionTemplateOf } from '../template.ts';
 import type { Cursor } from '../tree/cursor.ts';
+import { EditQueue } from '../tree/edit-queue.ts';
 import type { Tree } from '../tree/tree.ts';
 import { firstKeyAboveScore, encodeScoreMemberKey, readScore, SCORE_BYTES } from './score.ts';
 
@@ -74,6 +75,9 @@ export class SortedSet {
   #isInIndex = false;
   /** Whether that call left the cursor at the member. */
   #isAtMember = false;
+  #orderQueue: EditQueue | undefined;
+  /** Whether `put` and `delete` queue their edits of the order tree. */
+  #isInBatch = false;
 
   constructor(collection: Collection) {
     this.collection = collection;
@@ -92,18 +96,16 @@ export class SortedSet {
 
   /** Adds the member that was just passed to `score`, or changes its score. It must not point into this collection. */
   put(member: ByteSpan, score: number): void {
-    const { cursor } = this;
     const { head } = this.collection;
-    if (this.#found !== undefined) {
-      this.#moveToFound(member);
-      cursor.remove();
-    } else if (!head.isHashed && !this.#order.fitsInHead(1, SCORE_BYTES + member.length)) {
+    if (this.#found !== undefined) this.#removeFound(member);
+    else if (!head.isHashed && !this.#order.fitsInHead(1, SCORE_BYTES + member.length)) {
       this.#buildIndex();
       this.score(member);
     }
     const key = encodeScoreMemberKey(score, member);
-    if (cursor.find(key)) throw new DamagedCollectionError('a member is missing from the index');
-    cursor.insert(key, EMPTY_SPAN);
+    if (this.#isInBatch) this.#queue().put(key, EMPTY_SPAN);
+    else if (this.cursor.find(key)) throw new DamagedCollectionError('a member is missing from the index');
+    else this.cursor.insert(key, EMPTY_SPAN);
     if (!head.isHashed) return;
     if (this.#isInIndex) this.#index().replace(key.slice(0, SCORE_BYTES));
     else this.#index().insert(member, key.slice(0, SCORE_BYTES));
@@ -117,10 +119,35 @@ export class SortedSet {
   /** Returns whether the member was present. */
   delete(member: ByteSpan): boolean {
     if (this.score(member) === undefined) return false;
-    this.#moveToFound(member);
-    this.cursor.remove();
+    this.#removeFound(member);
     if (this.#isInIndex) this.#index().remove();
     return true;
+  }
+
+  /** Runs `work`, which may only call `score`, `put` and `delete`. That is faster if many scores are close together. */
+  inBatch<T>(work: () => T): T {
+    if (!this.collection.head.isHashed || this.#index().count !== this.count) return work();
+    this.#isInBatch = true;
+    const result = work();
+    this.#isInBatch = false;
+    if (!this.flush()) throw new DamagedCollectionError('the index differs from the order tree');
+    return result;
+  }
+
+  /** Adds a member that is absent, to a set without stale index entries. It may stay invisible until `flush`. */
+  queueNew(member: ByteSpan, score: number): void {
+    if (!this.collection.head.isHashed) return this.set(member, score);
+    const key = encodeScoreMemberKey(score, member);
+    this.#queue().put(key, EMPTY_SPAN);
+    this.#index().queueSet(member, key.slice(0, SCORE_BYTES));
+  }
+
+  /** Makes the queued edits. Returns false if the trees then differ, as when a member was queued with two scores. */
+  flush(): boolean {
+    if (this.#orderQueue === undefined) return true;
+    this.#orderQueue.flush();
+    this.#index().flush();
+    return this.#index().count === this.count;
   }
 
   rank(member: ByteSpan): number | undefined {
@@ -173,7 +200,15 @@ export class SortedSet {
   /** Removes `count` members from rank `first` on. A large range costs O(log n), and leaves stale index entries. */
   removeRange(first: number, count: number): void {
     const { collection } = this;
-    collection.trim(ORDER, first, count, collection.head.isHashed ? (key) => this.#unindex(key) : undefined);
+    if (!collection.head.isHashed) return collection.trim(ORDER, first, count);
+    const index = this.#index();
+    let remaining = index.count;
+    collection.trim(ORDER, first, count, (key) => {
+      index.queueDelete(key.slice(SCORE_BYTES));
+      remaining -= 1;
+    });
+    index.flush();
+    if (index.count !== remaining) throw new DamagedCollectionError('a member is missing from the index');
   }
 
   /** See `FieldValueMap.scan`. A set without an index is visited whole, in the order of its scores. */
@@ -194,6 +229,10 @@ export class SortedSet {
     return (this.#openedIndex ??= new FieldValueMap(this.collection.tree(INDEX)));
   }
 
+  #queue(): EditQueue {
+    return (this.#orderQueue ??= new EditQueue(this.#order));
+  }
+
   #scanHead(member: ByteSpan): number | undefined {
     this.#isAtMember = this.cursor.findUnsorted(member, SCORE_BYTES);
     return this.#isAtMember ? readScore(this.cursor.key()) : undefined;
@@ -205,7 +244,8 @@ export class SortedSet {
     this.#isInIndex = index.find(member);
     if (!this.#isInIndex) return undefined;
     const score = readScore(index.value());
-    if (index.count === this.count || this.collection.head.store.sizes.trustsIndex === true) return score;
+    const isExact = this.#isInBatch || index.count === this.count;
+    if (isExact || this.collection.head.store.sizes.trustsIndex === true) return score;
     this.#isAtMember = this.cursor.find(encodeScoreMemberKey(score, member));
     return this.#isAtMember ? score : undefined;
   }
@@ -213,6 +253,12 @@ export class SortedSet {
   #moveToFound(member: ByteSpan): void {
     if (this.#isAtMember || this.cursor.find(encodeScoreMemberKey(this.#found as number, member))) return;
     throw new DamagedCollectionError('an indexed member is missing from the order tree');
+  }
+
+  #removeFound(member: ByteSpan): void {
+    if (this.#isInBatch) return this.#queue().delete(encodeScoreMemberKey(this.#found as number, member));
+    this.#moveToFound(member);
+    this.cursor.remove();
   }
 
   #unindex(key: ByteSpan): void {
@@ -224,9 +270,10 @@ export class SortedSet {
     this.collection.head.setHashed();
     const { cursor } = this;
     for (let isAtEntry = cursor.seekRank(0); isAtEntry; isAtEntry = cursor.next()) {
-      const key = cursor.key().copy();
-      this.#index().set(key.slice(SCORE_BYTES), key.slice(0, SCORE_BYTES));
+      const key = cursor.key();
+      this.#index().queueSet(key.slice(SCORE_BYTES), key.slice(0, SCORE_BYTES));
     }
+    this.#index().flush();
   }
 }
 

@@ -104,6 +104,7 @@ test('counting unexpired hash fields reads at most 3 pages, and expired ones are
       hash.set(span(`field:${n}`), span('v'));
       hash.setExpiry(span(`field:${n}`), n);
     }
+    hash.updateLifetime();
   });
   store.lookups = 0;
   assert.equal(new Hash(store.open(), 9000).count(), 1000);

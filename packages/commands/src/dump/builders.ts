@@ -6,7 +6,7 @@ import type { Collection } from '@torc/collections/collection';
 import { ByteSpan } from '@torc/collections/pages/span';
 import type { EmptyCollectionTemplate } from '@torc/collections/template';
 import { Hash, EMPTY_HASH_TEMPLATE } from '@torc/collections/types/hash';
-import { EMPTY_LIST_TEMPLATE, pushElement } from '@torc/collections/types/list';
+import { EMPTY_LIST_TEMPLATE, pushElements } from '@torc/collections/types/list';
 import { SetCollection, EMPTY_SET_TEMPLATE } from '@torc/collections/types/set';
 import { EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '@torc/collections/types/sorted-set';
 import { Stream, EMPTY_STREAM_TEMPLATE } from '@torc/collections/types/stream';
@@ -35,14 +35,10 @@ export function newCollectionBuilder(call: Call, type: CollectionType, expiresAt
   const create = (template: EmptyCollectionTemplate): Collection =>
     newCollection(call, 1, { ...template, expiresAtMs });
   switch (type) {
-    case 'list': {
-      const list = create(EMPTY_LIST_TEMPLATE);
-      return elementBuilder(list, (element) => pushElement(list, 'right', checked(call, element)));
-    }
-    case 'set': {
-      const set = new SetCollection(create(EMPTY_SET_TEMPLATE));
-      return elementBuilder(set.collection, (member) => requireValid(set.add(checked(call, member))));
-    }
+    case 'list':
+      return listBuilder(call, create(EMPTY_LIST_TEMPLATE));
+    case 'set':
+      return setBuilder(call, new SetCollection(create(EMPTY_SET_TEMPLATE)));
     case 'zset':
       return sortedSetBuilder(call, new SortedSet(create(EMPTY_SORTED_SET_TEMPLATE)));
     case 'hash':
@@ -52,39 +48,64 @@ export function newCollectionBuilder(call: Call, type: CollectionType, expiresAt
   }
 }
 
-function elementBuilder(collection: Collection, add: (element: Uint8Array) => void): CollectionBuilder {
+function listBuilder(call: Call, list: Collection): CollectionBuilder {
   return {
-    add: (event) => each(event.kind === 'elements' ? event.elements : [], add),
-    finish: () => requireValid(collection.tree(0).count > 0),
+    *add(event) {
+      const elements = event.kind === 'elements' ? event.elements : [];
+      for (let at = 0; at < elements.length; at += ENTRIES_PER_YIELD) {
+        const spans = elements.slice(at, at + ENTRIES_PER_YIELD).map((element) => checked(call, element));
+        pushElements(list, 'right', spans);
+        yield;
+      }
+    },
+    finish: () => requireValid(list.tree(0).count > 0),
+  };
+}
+
+function setBuilder(call: Call, set: SetCollection): CollectionBuilder {
+  let count = 0;
+  return {
+    add: (event) =>
+      each(event.kind === 'elements' ? event.elements : [], (member) => {
+        set.queueAdd(checked(call, member));
+        count += 1;
+      }),
+    finish() {
+      set.map.flush();
+      return requireValid(count > 0 && set.count === count);
+    },
   };
 }
 
 function sortedSetBuilder(call: Call, set: SortedSet): CollectionBuilder {
+  let count = 0;
   return {
     add: (event) =>
       each(event.kind === 'scores' ? event.members : [], ({ member, score }) => {
-        const span = checked(call, member);
-        requireValid(set.score(span) === undefined);
-        set.put(span, score);
+        set.queueNew(checked(call, member), score);
+        count += 1;
       }),
-    finish: () => requireValid(set.count > 0),
+    finish: () => requireValid(set.flush() && count > 0 && set.count === count),
   };
 }
 
 function hashBuilder(call: Call, hash: Hash): CollectionBuilder {
   let hasFields = false;
+  let liveCount = 0;
   return {
     add: (event) =>
       each(event.kind === 'fields' ? event.fields : [], ({ field, value, expiresAtMs }) => {
         hasFields = true;
         if (expiresAtMs !== undefined && expiresAtMs <= hash.nowMs) return;
         const span = checked(call, field);
-        requireValid(hash.set(span, checked(call, value)));
+        hash.map.queueSet(span, checked(call, value));
+        liveCount += 1;
         // Valkey allows later times than Redis and Torc, whose limit is in the year 4199.
         if (expiresAtMs !== undefined) hash.setExpiry(span, Math.min(expiresAtMs, MAX_EXPIRY_MS));
       }),
     finish() {
-      requireValid(hasFields);
+      hash.map.flush();
+      requireValid(hasFields && hash.map.count === liveCount);
       if (hash.map.count === 0) return false;
       updateKeyExpiryFromFieldTtls(call, hash);
       return true;

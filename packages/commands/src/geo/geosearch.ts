@@ -70,7 +70,7 @@ function* storeMatches(call: Call, set: SortedSet | undefined, query: SearchQuer
   const pace = new YieldPacer();
   for (const match of needsSorting ? yield* selectMatches(call, set, query) : matchesOf(set, query)) {
     if (match !== undefined)
-      result.set(match.member, query.storesDistances ? match.distanceM / query.unitM : match.score);
+      result.queueNew(match.member, query.storesDistances ? match.distanceM / query.unitM : match.score);
     if (match === undefined || pace.shouldYield(match.member.length)) yield;
   }
 }

@@ -31,10 +31,11 @@ const hpersist: CommandTableRow = {
     const pace = new YieldPacer();
     for (let arg = first; arg < end; arg += 1) {
       const field = argBytes(call, arg);
-      if (hash?.has(field) !== true) reply.integer(NO_FIELD);
-      else if (hash.expiryOf(field) === 0) reply.integer(NO_EXPIRY);
+      const oldMs = hash?.findExpiry(field);
+      if (hash === undefined || oldMs === undefined) reply.integer(NO_FIELD);
+      else if (oldMs === 0) reply.integer(NO_EXPIRY);
       else {
-        hash.setExpiry(field, 0);
+        hash.setExpiry(field, 0, oldMs);
         reply.integer(CHANGED);
       }
       if (pace.shouldYield(field.length)) yield;
@@ -69,11 +70,12 @@ function* expireFields(call: Call, option: ExpiryOption, command: string): TimeS
   const pace = new YieldPacer();
   for (let arg = fields.first; arg < fields.end; arg += 1) {
     const field = argBytes(call, arg);
-    if (hash?.has(field) !== true) reply.integer(NO_FIELD);
-    else if (!meetsExpiryCondition(condition, hash.expiryOf(field), expiresAtMs)) reply.integer(CONDITION_FAILED);
+    const oldMs = hash?.findExpiry(field);
+    if (hash === undefined || oldMs === undefined) reply.integer(NO_FIELD);
+    else if (!meetsExpiryCondition(condition, oldMs, expiresAtMs)) reply.integer(CONDITION_FAILED);
     else {
       if (isPast) hash.delete(field);
-      else hash.setExpiry(field, expiresAtMs);
+      else hash.setExpiry(field, expiresAtMs, oldMs);
       reply.integer(isPast ? DELETED : CHANGED);
       isChanged = true;
     }
@@ -101,11 +103,11 @@ function ttlRow(name: string, unit: 'seconds' | 'milliseconds', origin: 'now' | 
       for (let arg = first; arg < end; arg += 1) {
         const field = argBytes(call, arg);
         if (pace.shouldYield(field.length)) yield;
-        if (hash?.has(field) !== true) {
+        const expiresAtMs = hash?.findExpiry(field);
+        if (hash === undefined || expiresAtMs === undefined) {
           reply.integer(NO_FIELD);
           continue;
         }
-        const expiresAtMs = hash.expiryOf(field);
         const ms = origin === 'now' ? expiresAtMs - hash.nowMs : expiresAtMs;
         reply.integer(expiresAtMs === 0 ? NO_EXPIRY : Math.ceil(unit === 'seconds' ? ms / 1000 : ms));
       }

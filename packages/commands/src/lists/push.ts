@@ -1,6 +1,7 @@
 /** LPUSH, RPUSH, LPUSHX and RPUSHX. */
 import type { Collection } from '@torc/collections/collection';
-import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, type ListEnd, pushElement } from '@torc/collections/types/list';
+import type { ByteSpan } from '@torc/collections/pages/span';
+import { ELEMENTS_TREE_INDEX, EMPTY_LIST_TEMPLATE, type ListEnd, pushElements } from '@torc/collections/types/list';
 import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import {
   argBytesWithinValueSizeLimit,
@@ -16,7 +17,9 @@ function pushRow(name: string, since: string, end: ListEnd, creates: boolean): C
     first: 2,
     width: 1,
     run(call, firstArg, endArg, list): number {
-      for (let arg = firstArg; arg < endArg; arg += 1) pushElement(list, end, argBytesWithinValueSizeLimit(call, arg));
+      const elements: ByteSpan[] = [argBytesWithinValueSizeLimit(call, firstArg)];
+      for (let arg = firstArg + 1; arg < endArg; arg += 1) elements.push(argBytesWithinValueSizeLimit(call, arg));
+      pushElements(list, end, elements);
       return endArg - firstArg;
     },
     finish(call, _, list): void {

@@ -132,7 +132,8 @@ function storeRow({ name, result, complexity, walk }: Operation): CommandTableRo
       const sources = yield* lookUpSources(call, 2);
       const isNew = !readKey(call, 1);
       const destination = newSet(call, 1);
-      yield* walk(sources, (member) => destination.add(member));
+      yield* walk(sources, (member) => destination.queueAdd(member));
+      destination.map.flush();
       if (destination.count > 0) {
         if (isNew) notifyKeyspaceEvent(call, 'new', 1);
         notifyKeyspaceEvent(call, `${name}store`, 1);

@@ -1,7 +1,7 @@
 /** The commands that add and remove the members of a set. */
 import type { SetCollection } from '@torc/collections/types/set';
 import { SYNTAX_ERROR } from '../args.ts';
-import { type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
+import { argsFitOneBatch, type ArgumentBatchingSpec, runInArgumentBatches } from '../argument-batches.ts';
 import type { Call } from '../call.ts';
 import {
   argBytes,
@@ -33,6 +33,17 @@ const ADDITIONS: ArgumentBatchingSpec<SetCollection> = {
   },
 };
 
+/** A batch counts the members that its queue has stored so far. */
+const QUEUED_ADDITIONS: ArgumentBatchingSpec<SetCollection> = {
+  ...ADDITIONS,
+  run(call, first, end, set): number {
+    const { count } = set;
+    for (let arg = first; arg < end; arg += 1) set.queueAdd(argBytesWithinValueSizeLimit(call, arg));
+    if (end === call.args.count) set.map.flush();
+    return set.count - count;
+  },
+};
+
 const sadd: CommandTableRow = {
   name: 'sadd',
   writes: true,
@@ -42,7 +53,10 @@ const sadd: CommandTableRow = {
   summary: 'Adds members to a set, and returns the number of new ones.',
   complexity: 'O(log N) per member',
   syntax: 'key member ...',
-  run: (call) => runInArgumentBatches(call, ADDITIONS, openSet(call, 1) ?? newSet(call, 1)),
+  run(call): void {
+    const additions = argsFitOneBatch(call.args) ? ADDITIONS : QUEUED_ADDITIONS;
+    runInArgumentBatches(call, additions, openSet(call, 1) ?? newSet(call, 1));
+  },
 };
 
 const REMOVALS: ArgumentBatchingSpec<SetCollection> = {

@@ -1,4 +1,5 @@
 /** Opens, replaces and shrinks the sorted set that a command's argument names. */
+import { assert } from '@torc/base/assert';
 import { EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '@torc/collections/types/sorted-set';
 import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
 import type { Call } from '../call.ts';
@@ -23,8 +24,8 @@ export function newSortedSet(call: Call, arg: number): SortedSet {
 }
 
 /**
- * Replaces a key's value with the members that `fill` adds, and replies with their number. An empty result deletes the
- * key. The sources must already be open, because the key may be one of them.
+ * Replaces a key's value with the members that `fill` adds or queues, and replies with their number. An empty result
+ * deletes the key. The sources must already be open, because the key may be one of them.
  */
 export function* storeSortedSet(
   call: Call,
@@ -36,6 +37,8 @@ export function* storeSortedSet(
   const existed = call.view.live;
   const result = newSortedSet(call, arg);
   yield* fill(result);
+  const isDistinct = result.flush();
+  assert(isDistinct, 'a stored result has each member once');
   if (result.count > 0) {
     if (!existed) notifyKeyspaceEvent(call, 'new', arg);
     notifyKeyspaceEvent(call, event, arg);

@@ -15,7 +15,9 @@ export interface SetOperationInput {
 
 /** The part of `SortedSet` that a result needs. `put` always follows `score` of the same member. */
 export interface SetOperationOutput {
-  readonly count: number;
+  queueNew(member: ByteSpan, score: number): void;
+  /** Makes the queued members visible to `score`. */
+  flush(): void;
   score(member: ByteSpan): number | undefined;
   put(member: ByteSpan, score: number): void;
 }
@@ -60,28 +62,32 @@ export function unsortedSetAsOperationInput(collection: Collection): SetOperatio
 
 export function* union({ inputs, aggregate }: SetOperationRequest, result: SetOperationOutput): TimeSlicedSteps {
   const pace = new YieldPacer();
-  for (const { source, weight } of smallestFirst(inputs)) {
+  for (const [index, { source, weight }] of smallestFirst(inputs).entries()) {
+    result.flush();
     for (const members = source?.from(0); members?.next() === true;) {
       const { member } = members;
       const weighted = orZero(members.score * weight);
-      const old = result.score(member);
+      const old = index === 0 ? undefined : result.score(member);
       const score = old === undefined ? weighted : aggregated(aggregate, old, weighted);
-      if (score !== old) result.put(member, score);
+      if (old === undefined) result.queueNew(member, score);
+      else if (score !== old) result.put(member, score);
       if (pace.shouldYield(member.length)) yield;
     }
   }
 }
 
+/** Returns the number of members. */
 export function* intersection(
   { inputs, aggregate, limit }: SetOperationRequest,
-  result: SetOperationOutput,
-): TimeSlicedSteps {
+  result?: SetOperationOutput,
+): TimeSlicedSteps<number> {
   const [{ source, weight }, ...others] = smallestFirst(inputs) as [
     WeightedSetOperationInput,
     ...WeightedSetOperationInput[],
   ];
   const pace = new YieldPacer();
-  for (const members = source?.from(0); result.count < limit && members?.next() === true;) {
+  let count = 0;
+  for (const members = source?.from(0); count < limit && members?.next() === true;) {
     const { member } = members;
     let score: number | undefined = orZero(members.score * weight);
     for (let at = 0; at < others.length && score !== undefined; at += 1) {
@@ -90,9 +96,13 @@ export function* intersection(
       score = found === undefined ? undefined : aggregated(aggregate, score, found * other.weight);
       if (pace.shouldYield(member.length)) yield;
     }
-    if (score !== undefined && result.score(member) === undefined) result.put(member, score);
+    if (score !== undefined) {
+      count += 1;
+      result?.queueNew(member, score);
+    }
     if (pace.shouldYield(member.length)) yield;
   }
+  return count;
 }
 
 export function* difference({ inputs }: SetOperationRequest, result: SetOperationOutput): TimeSlicedSteps {
@@ -106,7 +116,7 @@ export function* difference({ inputs }: SetOperationRequest, result: SetOperatio
       isKept = (others[at] as SetOperationInput).score(member) === undefined;
       if (pace.shouldYield(member.length)) yield;
     }
-    if (isKept && result.score(member) === undefined) result.put(member, members.score);
+    if (isKept) result.queueNew(member, members.score);
     if (pace.shouldYield(member.length)) yield;
   }
 }

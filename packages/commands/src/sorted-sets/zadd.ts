@@ -94,7 +94,7 @@ export class ZaddOperation {
     const { args } = this.#call;
     yield* forEachArgumentBatch(args, this, (first, end) => this.#parse(first, end));
     const set = this.#open();
-    yield* forEachArgumentBatch(args, this, (first, end) => this.#put(set, first, end));
+    yield* forEachArgumentBatch(args, this, (first, end) => set.inBatch(() => this.#put(set, first, end)));
     this.#finish(set);
   }
 
@@ -179,6 +179,11 @@ const REMOVALS: ArgumentBatchingSpec<SortedSet> = {
   },
 };
 
+const MANY_REMOVALS: ArgumentBatchingSpec<SortedSet> = {
+  ...REMOVALS,
+  run: (call, first, end, set) => set.inBatch(() => REMOVALS.run(call, first, end, set)),
+};
+
 const zrem: CommandTableRow = {
   ...zadd,
   name: 'zrem',
@@ -189,7 +194,7 @@ const zrem: CommandTableRow = {
   run(call): void {
     const set = openSortedSet(call, 1);
     if (set === undefined) call.reply.integer(0);
-    else runInArgumentBatches(call, REMOVALS, set);
+    else runInArgumentBatches(call, argsFitOneBatch(call.args) ? REMOVALS : MANY_REMOVALS, set);
   },
 };
 

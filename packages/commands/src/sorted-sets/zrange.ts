@@ -98,9 +98,10 @@ const zrangestore: CommandTableRow = {
       if (source === undefined) return;
       const { first, count } = resolveRangeToRanks(source, query.range, query);
       const pace = new YieldPacer();
-      for (const members = source.from(first); result.count < count && members.next();) {
+      const members = source.from(first);
+      for (let left = count; left > 0 && members.next(); left -= 1) {
         const { member, score } = members;
-        result.set(member, score);
+        result.queueNew(member, score);
         if (pace.shouldYield(member.length)) yield;
       }
     });

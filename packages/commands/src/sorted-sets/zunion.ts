@@ -90,37 +90,38 @@ function lookUpSources(call: Call, firstKey: number, name: string): TimeSlicedSt
 
 /** A result in memory. Its members are strings of one character a byte, which compare as the bytes do. */
 class HeldResult implements SetOperationOutput {
-  readonly #byName = new Map<string, HeldMember>();
   readonly members: HeldMember[] = [];
+  readonly #byName = new Map<string, HeldMember>();
   readonly #limits: NodeLimits;
   #sizeBytes = 0;
+  /** Whether `#byName` is kept. Only a union needs it, and begins with a `flush`. */
+  #isSearched = false;
   /** The member that was last passed to `score`. */
-  #name = '';
+  #found: HeldMember | undefined;
 
   constructor(limits: NodeLimits) {
     this.#limits = limits;
   }
 
-  get count(): number {
-    return this.members.length;
+  queueNew({ bytes, start, end }: ByteSpan, score: number): void {
+    this.#sizeBytes += end - start;
+    requireResultWithinMemoryLimit(this.#limits, this.members.length + 1, this.#sizeBytes);
+    const added = { name: latin1Text(bytes, start, end), score };
+    this.members.push(added);
+    if (this.#isSearched) this.#byName.set(added.name, added);
+  }
+
+  flush(): void {
+    this.#isSearched = true;
   }
 
   score({ bytes, start, end }: ByteSpan): number | undefined {
-    this.#name = latin1Text(bytes, start, end);
-    return this.#byName.get(this.#name)?.score;
+    this.#found = this.#byName.get(latin1Text(bytes, start, end));
+    return this.#found?.score;
   }
 
   put(_: ByteSpan, score: number): void {
-    const name = this.#name;
-    const held = this.#byName.get(name);
-    if (held !== undefined) held.score = score;
-    else {
-      this.#sizeBytes += name.length;
-      requireResultWithinMemoryLimit(this.#limits, this.count + 1, this.#sizeBytes);
-      const added = { name, score };
-      this.#byName.set(name, added);
-      this.members.push(added);
-    }
+    (this.#found as HeldMember).score = score;
   }
 }
 
@@ -175,7 +176,9 @@ function storingRow(operation: Operation): CommandTableRow {
     keySpecs: [{ flags: ['OW', 'update'] }, { flags: ['RO', 'access'], countAt: 2 }],
     ...timeSlicedCommandHandler(function* (call): TimeSlicedSteps {
       const request = yield* parseRequest(call, operation, 'store');
-      yield* storeSortedSet(call, 1, name, (result) => combine(request, result));
+      yield* storeSortedSet(call, 1, name, function* (result): TimeSlicedSteps {
+        yield* combine(request, result);
+      });
     }),
   };
 }
@@ -189,15 +192,7 @@ const zintercard: CommandTableRow = {
   flags: ['readonly'],
   keySpecs: [{ flags: ['RO', 'access'], countAt: 1 }],
   ...timeSlicedCommandHandler(function* (call): TimeSlicedSteps {
-    const counter = {
-      count: 0,
-      score: (): undefined => undefined,
-      put(): void {
-        this.count += 1;
-      },
-    };
-    yield* intersection(yield* parseRequest(call, 'zinter', 'card'), counter);
-    call.reply.integer(counter.count);
+    call.reply.integer(yield* intersection(yield* parseRequest(call, 'zinter', 'card')));
   }),
 };
 

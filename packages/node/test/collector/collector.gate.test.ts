@@ -198,6 +198,7 @@ test('the hourly sweep deletes expired fields that are never read', async () => 
     const hash = new Hash(collection, nowMs);
     for (let n = 0; n < 100; n += 1) hash.set(spanOf(`field ${n}`), spanOf('value'));
     for (let n = 10; n < 100; n += 1) hash.setExpiry(spanOf(`field ${n}`), nowMs + (n < 90 ? 1000 : 9 * HOUR_MS));
+    hash.updateLifetime();
   });
   await world.pass(HOUR_MS);
   await world.expectRest();
