@@ -72,11 +72,8 @@ export function enlarged<T extends NumberArray>(array: T, length: number): T {
 /** Bytes copied per iteration of `copyBetweenDataViews`. */
 const STEP_BYTES = 16;
 
-/**
- * Ranges longer than this are copied with the typed array's `set`. For 16 MiB that was three times faster than the copy
- * loop, which V8 may not have optimized yet.
- */
-const LONG_COPY_BYTES: number = 64 * 1024;
+/** Longer ranges are copied with the typed array's `set`, or in parts of this size, so that V8 optimizes the loop. */
+const LONG_COPY_BYTES: number = 16 * 1024;
 
 /**
  * Like `copyBytes`, but between DataViews and without allocating. When one side is shared memory, it takes less than
@@ -85,15 +82,20 @@ const LONG_COPY_BYTES: number = 64 * 1024;
 export function copyBetweenDataViews(from: DataView, start: number, end: number, into: DataView, at: number): void {
   const length = end - start;
   if (length < STEP_BYTES) return copyShort(from, start, length, into, at);
-  if (length > LONG_COPY_BYTES) {
-    const bytes = new Uint8Array(from.buffer, from.byteOffset + start, length);
-    new Uint8Array(into.buffer, into.byteOffset + at, length).set(bytes);
-    return;
-  }
+  if (length > LONG_COPY_BYTES) return copyLong(from, start, length, into, at);
   const last = length - STEP_BYTES;
   for (let i = 0; i < last; i = (i + STEP_BYTES) | 0) copyStep(from, (start + i) | 0, into, (at + i) | 0);
   // Copy the last 16 bytes of the range. They may overlap bytes that the loop has already copied.
   copyStep(from, start + last, into, at + last);
+}
+
+function copyLong(from: DataView, start: number, length: number, into: DataView, at: number): void {
+  const [source, target] = [from.byteOffset + start, into.byteOffset + at];
+  const isShared = !('transfer' in from.buffer && 'transfer' in into.buffer);
+  if (!isShared || (source - target) % SHARED_WORD_BYTES === 0)
+    return new Uint8Array(into.buffer, target, length).set(new Uint8Array(from.buffer, source, length));
+  for (let done = 0; done < length; done += LONG_COPY_BYTES)
+    copyBetweenDataViews(from, start + done, start + Math.min(length, done + LONG_COPY_BYTES), into, at + done);
 }
 
 function copyShort(from: DataView, start: number, length: number, into: DataView, at: number): void {

@@ -34,6 +34,10 @@ const LANES = 8;
 const STRIPE_BYTES = 64;
 const STRIPES_PER_BLOCK = 16;
 
+/** The secret as 32-bit halves, which V8 reads faster than a `DataView`. The last stripe has keys of its own. */
+const BLOCK_KEYS = halvesOfSecret(0, SECRET.byteLength);
+const LAST_STRIPE_KEYS = halvesOfSecret(SECRET.byteLength - 71, STRIPE_BYTES);
+
 const TWO_32 = 2 ** 32;
 
 /** The initial accumulators, each as its low half followed by its high half. */
@@ -101,10 +105,10 @@ function hashLong(input: DataView, length: number): bigint {
   halves.set(INITIAL_HALVES);
   const stripes = Math.floor((length - 1) / STRIPE_BYTES);
   for (let stripe = 0; stripe < stripes; stripe += STRIPES_PER_BLOCK) {
-    accumulate(input, stripe * STRIPE_BYTES, Math.min(stripes - stripe, STRIPES_PER_BLOCK), 0);
+    accumulate(input, stripe * STRIPE_BYTES, Math.min(stripes - stripe, STRIPES_PER_BLOCK), BLOCK_KEYS);
     if (stripes - stripe >= STRIPES_PER_BLOCK) scramble();
   }
-  accumulate(input, length - STRIPE_BYTES, 1, SECRET.byteLength - 71);
+  accumulate(input, length - STRIPE_BYTES, 1, LAST_STRIPE_KEYS);
   let sum = BigInt(length) * PRIME64_1;
   for (let lane = 0; lane < LANES; lane += 2) sum += foldedProduct(finalLane(lane), finalLane(lane + 1));
   return avalanche(sum);
@@ -114,24 +118,30 @@ function hashLong(input: DataView, length: number): bigint {
  * Adds stripes of one block to the accumulators. Each word goes to the adjacent lane, and its keyed product to its own
  * lane. The high halves of the products are found once for their sum, in the way of `productHigh`.
  */
-function accumulate(input: DataView, start: number, stripes: number, secretOffset: number): void {
+function accumulate(input: DataView, start: number, stripes: number, keys: Int32Array): void {
   for (let half = 0; half < 2 * LANES; half += 2) {
-    let [wordLows, wordHighs, products, productLows] = [0, 0, 0, 0];
-    for (let stripe = 0; stripe < stripes; stripe += 1) {
-      const at = (start + stripe * STRIPE_BYTES + 4 * half) | 0;
-      const keyAt = (secretOffset + stripe * 8 + 4 * half) | 0;
-      const low = input.getInt32(at, true);
+    let wordLows = 0;
+    let wordHighs = 0;
+    let products = 0;
+    let productLows = 0;
+    const end = (half + 2 * stripes) | 0;
+    for (let key = half, at = (start + 4 * half) | 0; key < end; key = (key + 2) | 0, at = (at + STRIPE_BYTES) | 0) {
       const high = input.getInt32((at + 4) | 0, true);
-      const keyedLow = low ^ SECRET.getInt32(keyAt, true);
-      const keyedHigh = high ^ SECRET.getInt32((keyAt + 4) | 0, true);
+      const low = input.getInt32(at, true);
+      const keyedHigh = high ^ (keys[(key + 1) | 0] as number);
+      const keyedLow = low ^ (keys[key] as number);
       wordLows += low >>> 0;
       wordHighs = (wordHighs + high) | 0;
       products += (keyedLow >>> 0) * (keyedHigh >>> 0);
-      productLows += Math.imul(keyedLow, keyedHigh) >>> 0;
+      productLows = (productLows + Math.imul(keyedLow, keyedHigh)) | 0;
     }
     add(half ^ 2, wordLows, wordHighs >>> 0);
-    add(half, productLows, Math.round((products - productLows) / TWO_32));
+    add(half, productLows >>> 0, Math.floor((products - (productLows >>> 0)) / TWO_32 + 0.5));
   }
+}
+
+function halvesOfSecret(offset: number, sizeBytes: number): Int32Array {
+  return Int32Array.from({ length: sizeBytes / 4 }, (_, at) => SECRET.getInt32(offset + 4 * at, true));
 }
 
 function add(half: number, low: number, high: number): void {

@@ -47,6 +47,7 @@ export interface EnginePorts extends LogPorts {
 const FROZEN_MEMTABLES = 2;
 
 export interface EngineParts {
+  readonly pending: PendingBatches;
   readonly probe: TestInstrumentationProbe;
   readonly compressor: Compressor;
   readonly manifest: Manifest;
@@ -121,6 +122,7 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
   const summaries: SummaryLoader = new SummaryLoader(context, () => summaryLimitBytes(parts, filterLimits.minBytes));
   const keyIndex: KeyIndex = new KeyIndex(context, { compressor: ports.compressor, cache, blocks, compactor });
   const parts: EngineParts = {
+    pending,
     probe,
     compressor: ports.compressor,
     manifest,

@@ -3,8 +3,9 @@
  * cache and the flush marks (`docs/internals/write-path.md`). It is `Engine.writer`.
  */
 import { COLLECTION_RECORD_FORMAT_VERSION } from '@torc/base/record/codec';
-import { isSoleTombstone } from '@torc/base/record/encoded-record';
+import { isSoleTombstone, winningSiblingType } from '@torc/base/record/encoded-record';
 import type { RecordPatchView } from '@torc/base/record/patch';
+import { STRING } from '@torc/base/record/value-type';
 import type { CommitLog } from './commit-log/commit-log.ts';
 import { KEY_COUNT_UNCHANGED } from './commit-log/entry.ts';
 import { FORMAT_VERSION_WITH_FEEDS } from './commit-log/frame.ts';
@@ -26,6 +27,9 @@ import {
   RECORD_FROM_RECORD_CACHE,
   type RecordView,
 } from './read/record-view.ts';
+
+/** Replacing the log entry of a smaller record would save too little. */
+const MIN_REPLACED_BYTES = 1024;
 
 /** The members of `FlushMarks` that a write uses. */
 interface FlushMarkTracker {
@@ -73,6 +77,7 @@ export class PointWriter {
     this.#log.requireRunning();
     if (this.#parts.dropping.any || isFlushMarkBucket(key.bucket)) return false;
     if (!this.memtable.overwrite(key, from, end, this.#log.openBatch)) return false;
+    this.#log.open.forget();
     if (from.getUint8(key.end) === COLLECTION_RECORD_FORMAT_VERSION) this.#format.allowRecord(from, key.end);
     if (this.#flushMarks.any && this.#parts.deletedRanges.isActive)
       this.#noteForListings(this.memtable.find(key), key.bucket);
@@ -95,7 +100,11 @@ export class PointWriter {
     if (isFeedBucket(key.bucket)) this.#format.raise(FORMAT_VERSION_WITH_FEEDS);
     const concernsFlush = this.#flushMarks.any || isFlushMarkBucket(key.bucket);
     const stored = concernsFlush ? this.#noteForFlush(ref, key, view, change) : change;
-    this.#log.append(stored, words, memtable.keyAt(ref), recordAt, end);
+    if (end - recordAt >= MIN_REPLACED_BYTES && !concernsFlush) this.#logLarge(ref, view, stored);
+    else {
+      this.#log.open.forget(ref);
+      this.#log.append(stored, words, memtable.keyAt(ref), recordAt, end);
+    }
     memtable.publish(ref, key, view.ref, batch);
     if (this.#parts.deletedRanges.isActive) this.#noteForListings(ref, key.bucket);
     this.publishedRecords += 1;
@@ -110,6 +119,25 @@ export class PointWriter {
     const mayBeCached = view.from >= RECORD_FROM_RECORD_CACHE || view.from === RECORD_NOT_FOUND;
     if (mayBeCached && this.#parts.records.count > 0) this.#parts.records.remove(key, key.hash);
     this.liveBytes?.published(memtable, ref, key, change, oldBytes ?? view.end - view.start);
+  }
+
+  /**
+   * A batch is durable as a whole, so it needs only the last version of a record that is overwritten in place. That
+   * spares the disk most writes to a busy HyperLogLog or bitmap. Replication reads the batch, and needs every version.
+   */
+  #logLarge(ref: number, view: RecordView, change: number): void {
+    const { memtable } = this;
+    const log = this.#log;
+    const [words, recordAt] = [memtable.wordsOf(ref), memtable.recordAt(ref)];
+    const end = recordAt + memtable.recordBytes(ref);
+    const isString = winningSiblingType(memtable.bytesOf(ref), recordAt) === STRING;
+    // A part of a large batch may be on disk already.
+    const mayReplace = isString && this.#parts.pending.agreedBatch === undefined && !log.hasLargeBatch;
+    const isOverwrite = ref === view.ref && change === KEY_COUNT_UNCHANGED;
+    if (mayReplace && isOverwrite && log.open.replace(ref, words, recordAt, end)) return;
+    if (mayReplace) log.open.rememberNext(ref);
+    else log.open.forget(ref);
+    log.append(change, words, memtable.keyAt(ref), recordAt, end);
   }
 
   /** Call for each write that may give a key a value. An overwrite does so only if a flush has hidden the old one. */

@@ -52,17 +52,18 @@ export const bitop: CommandTableRow = {
 
 /** Shorter sources are padded with zeros to the length of the longest. At most two values are in memory at a time. */
 function* combineSources(call: Call, operation: Operation): TimeSlicedSteps<Uint8Array> {
-  let result = yield* copySource(call, 3);
+  let result = yield* readSource(call, 3, 0);
   let { length } = result;
   if (operation === 'not') yield* combine(operation, result, result);
   const pace = new YieldPacer();
   for (let arg = 4; arg < call.args.count; arg += 1) {
-    const source = yield* copySource(call, arg);
-    const [shorter, longer] = source.length < result.length ? [source, result] : [result, source];
+    const source = yield* readSource(call, arg, Math.min(result.length, STEP_BYTES));
     length = Math.max(length, source.length);
     // Beyond the shorter value, AND yields zeros, and the other operations yield the longer value.
-    result = operation === 'and' ? shorter : longer;
-    yield* combine(operation, result, operation === 'and' ? longer : shorter);
+    const isLonger = source.length > result.length && operation !== 'and';
+    const other = isLonger ? result : source;
+    result = isLonger ? source : result.subarray(0, operation === 'and' ? source.length : undefined);
+    yield* combine(operation, result, other);
     if (pace.shouldYield(source.length)) yield;
   }
   if (result.length === length) return result;
@@ -71,11 +72,14 @@ function* combineSources(call: Call, operation: Operation): TimeSlicedSteps<Uint
   return padded;
 }
 
-function* copySource(call: Call, arg: number): TimeSlicedSteps<Uint8Array> {
+/** A value of at most `maxBorrowedBytes` is not copied. It must then be used before the next yield, and not changed. */
+function* readSource(call: Call, arg: number, maxBorrowedBytes: number): TimeSlicedSteps<Uint8Array> {
   const { view } = call;
   if (!lookUpStringOrHead(call, arg)) return NOTHING;
   if (isPagedString(view)) return yield* readPagedStringInSteps(openPagedString(call, arg, call.db));
-  return copyToSlab(view.bytes, view.valueStart, view.valueEnd);
+  const { bytes, valueStart, valueEnd } = view;
+  if (valueEnd - valueStart <= maxBorrowedBytes) return bytes.subarray(valueStart, valueEnd);
+  return copyToSlab(bytes, valueStart, valueEnd);
 }
 
 /** Changes `into`, as far as both values reach. */
@@ -88,11 +92,19 @@ function* combine(operation: Operation, into: Uint8Array, other: Uint8Array): Ti
 }
 
 function combineRange(operation: Operation, into: Uint8Array, other: Uint8Array, start: number, end: number): void {
-  const [a, b] = [dataViewOf(into), dataViewOf(other)];
   const code = OPERATIONS.indexOf(operation);
-  let at = start;
-  for (; at + 4 <= end; at += 4) a.setInt32(at, combined(code, a.getInt32(at, true), b.getInt32(at, true)), true);
-  for (; at < end; at += 1) a.setUint8(at, combined(code, a.getUint8(at), b.getUint8(at)));
+  const wordsEnd = end - ((end - start) % 8);
+  combineWords(code, dataViewOf(into), dataViewOf(other), start, wordsEnd);
+  for (let at = wordsEnd; at < end; at += 1) into[at] = combined(code, into[at] as number, other[at] as number);
+}
+
+/** The loop has a function of its own, because V8 would otherwise discard its optimized code at the end of it. */
+function combineWords(code: number, a: DataView, b: DataView, start: number, end: number): void {
+  for (let at = start | 0; at < end; at = (at + 8) | 0) {
+    const next = (at + 4) | 0;
+    a.setInt32(at, combined(code, a.getInt32(at, true), b.getInt32(at, true)), true);
+    a.setInt32(next, combined(code, a.getInt32(next, true), b.getInt32(next, true)), true);
+  }
 }
 
 /** `code` is the operation's index in `OPERATIONS`. */

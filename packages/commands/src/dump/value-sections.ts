@@ -1,6 +1,7 @@
 /** Serializes values in the RDB encodings that list their elements one by one. Redis packs small ones as it loads. */
 import { HASH, LIST, PAGED_STRING, SET, SORTED_SET } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
+import type { ByteSpan } from '@torc/collections/pages/span';
 import { earliestFieldExpiry, Hash } from '@torc/collections/types/hash';
 import { ELEMENTS_TREE_INDEX } from '@torc/collections/types/list';
 import { PagedString } from '@torc/collections/types/paged-string';
@@ -8,6 +9,7 @@ import { SetCollection } from '@torc/collections/types/set';
 import { SortedSet } from '@torc/collections/types/sorted-set';
 import { Stream } from '@torc/collections/types/stream';
 import { RDB_VALUE_TYPE } from '@torc/rdb/format';
+import type { RdbOutput } from '@torc/rdb/write/rdb-output';
 import { rdbSectionOfElements, type RdbValueSection, type RdbValueSections, singleItemRdbSection } from './sections.ts';
 import { streamToRdbSections } from './stream-sections.ts';
 
@@ -48,19 +50,19 @@ function* listSections(list: Collection): RdbValueSections {
   const elements = list.tree(ELEMENTS_TREE_INDEX);
   const cursor = elements.cursor();
   yield header(RDB_VALUE_TYPE.list, elements.count);
-  yield rdbSectionOfElements(cursor, 0, elements.count, (out) => out.string(cursor.value().view()));
+  yield rdbSectionOfElements(cursor, 0, elements.count, (out) => writeSpan(out, cursor.value()));
 }
 
 function* setSections({ map }: SetCollection): RdbValueSections {
   yield header(RDB_VALUE_TYPE.set, map.count);
-  yield rdbSectionOfElements(map.cursor, 0, map.count, (out) => out.string(map.field().view()));
+  yield rdbSectionOfElements(map.cursor, 0, map.count, (out) => writeSpan(out, map.field()));
 }
 
 function* sortedSetSections(set: SortedSet): RdbValueSections {
   yield header(RDB_VALUE_TYPE.zset, set.count);
   yield rdbSectionOfElements(set.cursor, 0, set.count, (out) => {
     const { member, score } = set.current();
-    out.string(member.view());
+    writeSpan(out, member);
     out.f64(score);
   });
 }
@@ -78,9 +80,13 @@ function* hashSections(hash: Hash, keepsExpiries: boolean): RdbValueSections {
     const expiresAtMs = hash.expiryOf(map.field());
     if (expiresAtMs !== 0 && expiresAtMs <= hash.nowMs) return;
     if (hasExpiries) out.length(expiresAtMs === 0 ? 0 : expiresAtMs - earliestMs + 1);
-    out.string(map.field().view());
-    out.string(map.value().view());
+    writeSpan(out, map.field());
+    writeSpan(out, map.value());
   });
+}
+
+function writeSpan(out: RdbOutput, { bytes, start, end }: ByteSpan): void {
+  out.string(bytes, start, end);
 }
 
 function header(type: number, count: number): RdbValueSection {

@@ -41,6 +41,7 @@ const MAX_SPARSE_BYTES = 3000;
 /** A register in the middle of a long run of zeros adds its own byte and a second run. */
 const MAX_GROWTH_BYTES = 3;
 
+const DENSE_VALUE = withHeader(DENSE, DENSE_BYTES);
 const SPARSE_VALUE = withHeader(SPARSE, MAX_SPARSE_BYTES + 2);
 
 /** Aborts the command unless the header and the length are those of a HyperLogLog. */
@@ -79,14 +80,25 @@ export function setDenseRegister(value: Uint8Array, index: number, register: num
 /** Raises each of `registers` to the stored one. Aborts the command if the runs do not add up to all registers. */
 export function mergeRegisters(registers: Uint8Array, value: Uint8Array): void {
   if (!isDense(value)) return forEachSparseRegister(value, (index, one) => raiseRegisterIfLower(registers, index, one));
-  const [words, merged] = [dataViewOf(value), dataViewOf(registers)];
-  for (let index = 0, at = HEADER_BYTES; index < REGISTER_COUNT; index += 4, at += 3) {
-    const own = merged.getInt32(index, true);
-    const stored = fourRegisters(words, at);
-    // A register has six bits, so the top bit of each byte shows where the subtraction has borrowed.
-    const keepsOwn = Math.imul((((own | 0x80808080) - stored) >>> 7) & 0x01010101, 0x3f);
-    merged.setInt32(index, (own & keepsOwn) | (stored & ~keepsOwn), true);
+  const words = dataViewOf(value);
+  const merged = dataViewOf(registers);
+  for (let index = 0, at = HEADER_BYTES; index < REGISTER_COUNT; index += 16, at += 12) {
+    const first = words.getInt32(at, true);
+    const second = words.getInt32(at + 4, true);
+    const third = words.getInt32(at + 8, true);
+    mergeFour(merged, index, first);
+    mergeFour(merged, index + 4, (first >>> 24) | (second << 8));
+    mergeFour(merged, index + 8, (second >>> 16) | (third << 16));
+    mergeFour(merged, index + 12, third >>> 8);
   }
+}
+
+function mergeFour(merged: DataView, index: number, bits: number): void {
+  const own = merged.getInt32(index, true);
+  const stored = spreadFour(bits);
+  // A register has six bits, so the top bit of each byte shows where the subtraction has borrowed.
+  const keepsOwn = Math.imul((((own | 0x80808080) - stored) >>> 7) & 0x01010101, 0x3f);
+  merged.setInt32(index, stored ^ ((own ^ stored) & keepsOwn), true);
 }
 
 /** Returns the number of registers with each value. Aborts the command as `mergeRegisters` does. */
@@ -94,15 +106,16 @@ export function histogramOfValue(value: Uint8Array): Histogram {
   const histogram = new Histogram();
   if (isDense(value)) {
     const words = dataViewOf(value);
-    for (let at = HEADER_BYTES; at < DENSE_BYTES; at += 3) histogram.addFour(fourRegisters(words, at));
+    for (let at = HEADER_BYTES; at < DENSE_BYTES; at += 3)
+      histogram.addFour(spreadFour(words.getInt32(at - 1, true) >>> 8));
   } else forEachSparseRegister(value, (_, register) => histogram.addFour(register));
   return histogram;
 }
 
-/** Returns the four dense registers in the three bytes from `at` on, one in each byte. */
-function fourRegisters(words: DataView, at: number): number {
-  const bits = words.getInt32(at - 1, true) >>> 8;
-  return (bits & 0x3f) | ((bits << 2) & 0x3f00) | ((bits << 4) & 0x3f0000) | ((bits << 6) & 0x3f000000);
+/** Moves each of the four dense registers in the lowest 24 bits into a byte of its own. */
+function spreadFour(bits: number): number {
+  const pairs = (bits & 0xfff) | ((bits << 4) & 0xfff0000);
+  return (pairs & 0x3f003f) | ((pairs << 2) & 0x3f003f00);
 }
 
 /** Visits the registers that are not zero. */
@@ -187,15 +200,23 @@ export function raiseRegisterIfLower(registers: Uint8Array, index: number, regis
 export function encodeRegisters(registers: Uint8Array, maySparse: boolean): Uint8Array {
   const sparse = maySparse ? encodeSparse(registers) : undefined;
   if (sparse !== undefined) return sparse;
-  const value = withHeader(DENSE, DENSE_BYTES);
+  const value = DENSE_VALUE;
   const words = dataViewOf(registers);
-  for (let index = 0, at = HEADER_BYTES; index < REGISTER_COUNT; index += 4, at += 3) {
-    const four = words.getInt32(index, true);
-    value[at] = (four & 0x3f) | ((four >>> 2) & 0xc0);
-    value[at + 1] = ((four >>> 10) & 0x0f) | ((four >>> 12) & 0xf0);
-    value[at + 2] = ((four >>> 20) & 0x03) | ((four >>> 22) & 0xfc);
+  const dense = dataViewOf(value);
+  for (let index = 0, at = HEADER_BYTES; index < REGISTER_COUNT; index += 16, at += 12) {
+    const second = packFour(words.getInt32(index + 4, true));
+    const third = packFour(words.getInt32(index + 8, true));
+    dense.setInt32(at, packFour(words.getInt32(index, true)) | (second << 24), true);
+    dense.setInt32(at + 4, (second >>> 8) | (third << 16), true);
+    dense.setInt32(at + 8, (third >>> 16) | (packFour(words.getInt32(index + 12, true)) << 8), true);
   }
   return value;
+}
+
+/** The inverse of `spreadFour`. */
+function packFour(four: number): number {
+  const pairs = (four & 0x3f003f) | ((four >>> 2) & 0xfc00fc0);
+  return (pairs & 0xfff) | ((pairs >>> 4) & 0xfff000);
 }
 
 function encodeSparse(registers: Uint8Array): Uint8Array | undefined {

@@ -11,6 +11,8 @@ export const REGISTER_COUNT: number = 2 ** INDEX_BITS;
 export const DISTINCT_VALUES_PER_REGISTER = 64;
 
 const RUN_BITS = 64 - INDEX_BITS;
+/** A histogram skips zeros only in whole blocks, because a branch for each word would often be mispredicted. */
+const BLOCK_WORDS = 16;
 const SEED = 0xadc83b19;
 const ALPHA: number = 0.5 / Math.LN2;
 
@@ -56,8 +58,10 @@ export class Histogram {
 
   static of(registers: Uint8Array): Histogram {
     const [histogram, words] = [new Histogram(), wordsOfRegisters(registers)];
-    for (let at = nextNonZeroWord(words, 0); at < words.length; at = nextNonZeroWord(words, at + 1))
-      histogram.addFour(words[at] as number);
+    for (let at = nextNonZeroWord(words, 0); at < words.length; at = nextNonZeroWord(words, at + BLOCK_WORDS)) {
+      at -= at % BLOCK_WORDS;
+      for (let word = at; word < at + BLOCK_WORDS; word += 1) histogram.addFour(words[word] as number);
+    }
     return histogram;
   }
 

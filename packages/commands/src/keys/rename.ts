@@ -2,10 +2,10 @@
 import { ByteRange } from '@torc/base/byte-range';
 import { ringPositionOf, slotOf } from '@torc/base/position';
 import { type HeadType, PAGED_STRING } from '@torc/base/record/value-type';
-import { copyToSlab } from '@torc/base/slab';
 import type { Collection } from '@torc/collections/collection';
 import { reassignPagesToKey, copyPages } from '@torc/collections/copy';
 import { PagedString } from '@torc/collections/types/paged-string';
+import { FORMAT_VERSION_OF_RELEASE_0_7 } from '@torc/storage/commit-log/frame';
 import type { EngineKey } from '@torc/storage/key';
 import { type CommandArgs, isKeywordArg, parseNumberArgs, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -16,6 +16,7 @@ import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/slice
 import { copyKeyArg } from '../table/keys.ts';
 import { OK_REPLY, INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { readPagedStringInSteps } from '../values/paged-string-reads.ts';
+import { copyOfViewedValue } from '../values/rewrite.ts';
 
 const rename: CommandTableRow = {
   name: 'rename',
@@ -148,7 +149,7 @@ function* copyKey(call: Call, from: Place, to: Place, removes: boolean): TimeSli
   // As in Redis, the destination counts as a new key even if it replaces a value.
   const isNew = isNewKeyEventEnabled(call) && readKey(call, to.arg, to.db);
   const source = openCollectionOfAnyType(call, from.arg, from.db);
-  const value = copyToSlab(view.bytes, view.valueStart, view.valueEnd);
+  const value = copyOfViewedValue(call);
   const { expiresAtMs, type } = view;
   if (isNew) notifyKeyspaceEvent(call, 'new', to.arg, to.db);
   if (source !== undefined && type === PAGED_STRING && call.node.keepsSiblings(to.db)) {
@@ -187,16 +188,19 @@ function announceCopy(call: Call, { head }: Collection, { arg, db }: Place): voi
 
 /**
  * Hands a collection's pages to its new key, if they are certain to stay in that key's partition. This requires one
- * slot on a standalone node, which may become a ring, and in a database that is sharded or about to be.
+ * slot in a database that is sharded or about to be. A standalone node becomes an unsharded ring first.
  */
 function keepsPages(call: Call, source: Collection, from: Place, to: Place): boolean {
   const { identity } = source.head;
   if (identity === undefined || from.db !== to.db) return false;
   const key = argBytes(call, to.arg);
   const isSameSlot = slotOf(identity.position) === slotOf(ringPositionOf(key.bytes, key.start, key.end));
-  const mayDiffer = (): boolean =>
-    call.origin.crossSlot === undefined && call.node.member?.relocation.allowsOtherSlot(to.db) === true;
-  return (isSameSlot || mayDiffer()) && reassignPagesToKey(source, key);
+  const { engine, member } = call.node;
+  if (!isSameSlot && (call.origin.crossSlot !== undefined || member?.relocation.allowsOtherSlot(to.db) === false))
+    return false;
+  // Release 0.6 can turn a standalone node into a sharded ring without relocating any pages.
+  if (!isSameSlot && member === undefined) engine.format.raise(FORMAT_VERSION_OF_RELEASE_0_7);
+  return reassignPagesToKey(source, key);
 }
 
 /** Returns the source key (argument 1 in the current database) and the destination (argument `arg` in `db`). */

@@ -3,13 +3,12 @@
  * all expire (`packages/collections/src/types/hash-lifetime.ts`).
  */
 import { HASH, STRING } from '@torc/base/record/value-type';
-import { copyToSlab } from '@torc/base/slab';
 import { wholeHashExpiresAtMs, setWholeHashExpiry } from '@torc/collections/types/hash-lifetime';
 import type { KeyReadResultView } from '@torc/node/store/views';
 import type { Call } from '../call.ts';
 import { runTimeSlicedSteps, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import { hasBufferedWrite, inWriteSet, moveIntoPages, shouldEditInPages } from './paged-string-edits.ts';
-import { replaceValueKeepingType } from './rewrite.ts';
+import { copyOfViewedValue, MAX_REUSED_COPY_BYTES, replaceValueKeepingType } from './rewrite.ts';
 
 /** Returns 0 if the key has no expiry. It must have a value. */
 export function keyExpiryOf({ type, bytes, valueStart, expiresAtMs }: KeyReadResultView): number {
@@ -21,13 +20,14 @@ export function keyExpiryOf({ type, bytes, valueStart, expiresAtMs }: KeyReadRes
  * string moves into pages, which may continue in slices, so the caller must not access the key afterwards.
  */
 export function setKeyExpiry(call: Call, expiresAtMs: number): void {
-  const { bytes, valueStart, valueEnd, type } = call.view;
-  const isLargeString = type === STRING && valueEnd - valueStart >= call.node.treeSizes.pagedStringBytes;
+  const { valueStart, valueEnd, type } = call.view;
+  const length = valueEnd - valueStart;
+  // Pages repay their cost only when the expiry changes again, which is unlikely after its removal.
+  const minPagedBytes = expiresAtMs === 0 ? MAX_REUSED_COPY_BYTES : call.node.treeSizes.pagedStringBytes;
   // A string that the transaction has written is stored only once anyway.
-  if (isLargeString && !hasBufferedWrite(call) && shouldEditInPages(call, valueEnd - valueStart, 0)) {
-    return moveWithExpiry(call, valueEnd - valueStart, expiresAtMs);
-  }
-  const value = copyToSlab(bytes, valueStart, valueEnd);
+  if (type === STRING && length >= minPagedBytes && !hasBufferedWrite(call) && shouldEditInPages(call, length, 0))
+    return moveWithExpiry(call, length, expiresAtMs);
+  const value = copyOfViewedValue(call);
   replaceValueKeepingType(call, value, type === HASH ? setWholeHashExpiry(value, expiresAtMs) : expiresAtMs);
 }
 

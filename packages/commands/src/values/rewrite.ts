@@ -1,10 +1,26 @@
 /** Modifies part of a value by editing a copy and writing it back. This is atomic, because commands are synchronous. */
-import { copyBytes } from '@torc/base/bytes';
+import { ByteRange } from '@torc/base/byte-range';
+import { copyBetweenDataViews, copyBytes, dataViewOf } from '@torc/base/bytes';
 import { STRING } from '@torc/base/record/value-type';
-import { allocateSlabBytes } from '@torc/base/slab';
+import { allocateSlabBytes, copyToSlab, MAX_SLAB_ARRAY_BYTES } from '@torc/base/slab';
 import type { Call } from '../call.ts';
 import { readKey, requireKeyAndValueSizeLimits, requireStringType, writeKey } from '../key-access.ts';
 import { loadWholeString, stringLengthOf } from './paged-string-reads.ts';
+
+/** Allocating and collecting a buffer of this size costs more than filling it. */
+export const MAX_REUSED_COPY_BYTES: number = 256 * 1024;
+
+let reusedCopy: ByteRange | undefined;
+
+/** Copies the value that was just read. The copy of a string is valid only until the next call, or the next yield. */
+export function copyOfViewedValue({ view: { bytes, type, valueStart, valueEnd } }: Call): Uint8Array {
+  const length = valueEnd - valueStart;
+  if (type !== STRING || length <= MAX_SLAB_ARRAY_BYTES || length > MAX_REUSED_COPY_BYTES)
+    return copyToSlab(bytes, valueStart, valueEnd);
+  reusedCopy ??= ByteRange.of(new Uint8Array(MAX_REUSED_COPY_BYTES));
+  copyBetweenDataViews(dataViewOf(bytes), valueStart, valueEnd, reusedCopy.words, 0);
+  return reusedCopy.bytes.subarray(0, length);
+}
 
 /** Reads the key in argument 1, and returns the length of its string, or 0 if it has none. No page is read. */
 export function readValueLength(call: Call): number {

@@ -45,7 +45,7 @@ import { RecordMerger } from './record-merger.ts';
 import { RecordPublisher } from './record-publisher.ts';
 import { RecordWriter, type VersionVectorWriterIdentity } from './record-writer.ts';
 import { RunningCommand } from './running-command.ts';
-import { ScratchBuffer } from './scratch-buffer.ts';
+import { REUSED_SCRATCH_BYTES, ScratchBuffer } from './scratch-buffer.ts';
 import { SlotLocks } from './slot-locks.ts';
 import { type ValueVersionToWrite, type KeyReadResultView, ValueBytesCopier } from './views.ts';
 import { WriteAdmission } from './write-admission.ts';
@@ -308,7 +308,7 @@ export class RecordStore {
 
   /** The memory for write sets that end within one synchronous call. Only one of them may exist at a time. */
   get scratch(): ScratchBuffer {
-    return (this.#scratch ??= new ScratchBuffer(this.limits));
+    return (this.#scratch ??= new ScratchBuffer(this.limits, REUSED_SCRATCH_BYTES));
   }
 
   writeSet(): WriteSet {

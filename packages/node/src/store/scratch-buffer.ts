@@ -9,6 +9,9 @@ import type { NodeLimits } from '../limits.ts';
 
 const INITIAL_BYTES = 64 * 1024;
 
+/** The size of the one buffer that consecutive write sets reuse. */
+export const REUSED_SCRATCH_BYTES: number = 512 * 1024;
+
 export class ScratchBuffer {
   readonly bytes: Uint8Array;
   readonly words: DataView;
@@ -17,12 +20,12 @@ export class ScratchBuffer {
 
   constructor(
     limits: NodeLimits,
-    sizeBytes: number = Math.min(INITIAL_BYTES, limits.writeSetBytes),
+    sizeBytes: number = INITIAL_BYTES,
     journal: PageDraftSpliceJournal = new PageDraftSpliceJournal(limits.pageDraftBytes),
   ) {
     this.#limits = limits;
     this.journal = journal;
-    this.bytes = new Uint8Array(sizeBytes);
+    this.bytes = new Uint8Array(Math.min(sizeBytes, limits.writeSetBytes));
     this.words = dataViewOf(this.bytes);
   }
 

@@ -15,6 +15,9 @@ const NO_BYTES = new Uint8Array(0);
  */
 const KEEP_BYTES = 64 * 1024;
 
+/** From this size on, a single copy repays the creation of a view of its source. */
+const MIN_VIEWED_BYTES = 2048;
+
 /** The result of a read. Its bytes are in the storage engine's memory, so copy them before calling the engine again. */
 export class KeyReadResultView {
   /** Whether there is a live value. */
@@ -165,7 +168,7 @@ export class ValueBytesCopier {
     if (bytes !== this.#from) {
       this.#from = bytes;
       this.#words = undefined;
-      return copyBytes(bytes, valueStart, valueEnd, into, at);
+      if (valueEnd - valueStart < MIN_VIEWED_BYTES) return copyBytes(bytes, valueStart, valueEnd, into, at);
     }
     this.#words ??= dataViewOf(bytes);
     copyBetweenDataViews(this.#words, valueStart, valueEnd, words, at);

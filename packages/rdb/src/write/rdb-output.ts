@@ -1,6 +1,6 @@
 /** A buffer that encodes the lengths, strings and times of the RDB format. It does not compress strings. */
 import { ByteWriter } from '@torc/base/byte-writer';
-import { writeU32BigEndian } from '@torc/base/bytes';
+import { copyBytes, writeU32BigEndian } from '@torc/base/bytes';
 import { LENGTH_ENCODING_PREFIX } from '../format.ts';
 
 /** An unsigned 64-bit integer. */
@@ -22,9 +22,10 @@ export class RdbOutput extends ByteWriter {
     }
   }
 
-  string(bytes: Uint8Array): void {
-    this.length(bytes.length);
-    this.raw(bytes);
+  string(bytes: Uint8Array, start = 0, end: number = bytes.length): void {
+    this.length(end - start);
+    const at = this.grow(end - start);
+    copyBytes(bytes, start, end, this.bytes, at);
   }
 
   timeMs(timeMs: number): void {

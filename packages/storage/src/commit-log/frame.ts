@@ -40,6 +40,9 @@ export const FORMAT_VERSION_OF_RELEASE_0_4 = 4;
 /** Likewise, the version of a directory that may hold a change feed, which release 0.5 would not maintain. */
 export const FORMAT_VERSION_WITH_FEEDS = 5;
 
+/** Likewise, the version of a directory that may hold data that release 0.6 would misread or lose. */
+export const FORMAT_VERSION_OF_RELEASE_0_7 = 6;
+
 /** 'TORCLOG1', 'TORCCKP1' and 'TORCMAN1', as two little-endian words each. */
 const MAGIC = {
   log: [0x43524f54, 0x31474f4c],
@@ -114,7 +117,7 @@ export function decodeFileHeader(bytes: Uint8Array, kind: FileKind): DecodedFile
     return 'the magic bytes are wrong: the file is damaged or is not the expected kind of Torc file';
   if (crc32c(bytes, 0, FILE_HEADER_BYTES - 4) !== seed) return 'the checksum of the file header is wrong';
   const version = readU32(bytes, 8);
-  if (version < 1 || version > FORMAT_VERSION_WITH_FEEDS)
+  if (version < 1 || version > FORMAT_VERSION_OF_RELEASE_0_7)
     return `format version ${version} is not supported by this release`;
   return {
     kind,
