@@ -89,7 +89,7 @@ export const layers: readonly Layer[] = [
   {
     name: 'commands',
     about: 'Redis commands: table, execution, routing',
-    imports: ['lua', 'control', 'ring', 'node', 'collections', 'rdb', 'storage', 'wire', 'base'],
+    imports: ['lua', 'control', 'ring', 'node', 'collections', 'json', 'rdb', 'storage', 'wire', 'base'],
     testsMay: ['sim', 'server'],
     pure: true,
     // The folder of a data command's family reaches a ring only through `ring-access.ts` and `routing`.
@@ -139,6 +139,13 @@ export const layers: readonly Layer[] = [
     about: 'counted B+trees for the collection types',
     imports: ['base'],
     testsMay: ['sim'],
+    pure: true,
+  },
+  {
+    name: 'json',
+    about: 'JSON text and paths, on bytes',
+    imports: ['base'],
+    testsMay: [],
     pure: true,
   },
   {
