@@ -23,6 +23,7 @@ export class JsonError extends Error {
   override readonly name: string = 'JsonError';
 }
 
+/** The input may be valid for Redis, but exceeds a limit or uses syntax that Torc lacks. */
 export class JsonLimitError extends JsonError {
   override readonly name = 'JsonLimitError';
 }

@@ -6,7 +6,8 @@
  * 3. Numbers are written as `formatNumber` does.
  * 4. The names of an object are distinct. A repeated name keeps its first position and its last value.
  *
- * Two strings, or two numbers of one kind, are therefore equal if their bytes are. The rest of the package relies on it.
+ * Two strings, or two numbers of one kind, are therefore equal if their bytes are. The rest of the package relies on
+ * it.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
 import { latin1Text, writeLatin1 } from '@torc/base/bytes';

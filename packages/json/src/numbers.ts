@@ -13,7 +13,11 @@ const MAX_INTEGER = 2n ** 64n - 1n;
 export function parseNumber(text: string): JsonNumber {
   if (text.length > 20 || text === '-0' || /[.eE]/.test(text)) return Number(text);
   const integer = BigInt(text);
-  return integer >= MIN_INTEGER && integer <= MAX_INTEGER ? integer : Number(text);
+  return isRepresentable(integer) ? integer : Number(text);
+}
+
+export function isRepresentable(value: JsonNumber): boolean {
+  return typeof value === 'bigint' ? value >= MIN_INTEGER && value <= MAX_INTEGER : Number.isFinite(value);
 }
 
 /** A double has the fewest digits that identify it, and always a point or an exponent. It must be finite. */

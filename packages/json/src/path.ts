@@ -66,6 +66,7 @@ const STRING = /"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*'/sy;
 const INTEGER = /-?\d+/y;
 const LITERAL = /true|false|null|-?\d+(?:\.\d+)?(?:[eE][-+]?\d+)?/y;
 const COMPARISON = /[=!<>]=|[<>]/y;
+const OTHER_OPERATOR = /[a-z]{1,32}|[-+*/%]/y;
 const FUNCTION_CALL = /\w+(?=\()/y;
 
 class PathParser {
@@ -159,11 +160,11 @@ class PathParser {
       return this.#takeToken(')') ? condition : this.#fail("expected ')'");
     }
     const left = this.#operand();
-    if (this.#takeToken('=~')) this.#fail("the operator '=~' is not supported");
+    if (this.#takeToken('=~')) unsupported("the operator '=~'");
     const comparison = this.#match(COMPARISON) as Comparison | undefined;
     if (comparison !== undefined) return { kind: 'compare', comparison, left, right: this.#operand() };
-    const operator = this.#match(/[a-z]+|[-+*/%]/y);
-    if (operator !== undefined) this.#fail(`the operator '${operator}' is not supported`);
+    const operator = this.#match(OTHER_OPERATOR);
+    if (operator !== undefined) unsupported(`the operator '${operator}'`);
     return left.kind === 'literal' ? this.#fail('expected a comparison') : { kind: 'exists', operand: left };
   }
 
@@ -178,7 +179,7 @@ class PathParser {
 
   #rejectFunctionCall(): void {
     const name = this.#match(FUNCTION_CALL);
-    if (name !== undefined) this.#fail(`the function '${name.slice(0, 32)}' is not supported`);
+    if (name !== undefined) unsupported(`the function '${name.slice(0, 32)}'`);
   }
 
   #integer(): number | undefined {
@@ -233,4 +234,8 @@ class PathParser {
   #fail(reason: string): never {
     throw new JsonError(`invalid JSON path at byte ${this.#at}: ${reason}`);
   }
+}
+
+function unsupported(syntax: string): never {
+  throw new JsonLimitError(`${syntax} is not supported in a JSON path`);
 }

@@ -67,8 +67,9 @@ export class JsonText {
   }
 
   /** The UTF-8 bytes of a string. */
-  stringOf(span: Span): Steps<Uint8Array> {
-    return unquote(this.bytesOf(span));
+  *stringOf(span: Span): Steps<Uint8Array> {
+    if (this.spend(span.end - span.start)) yield;
+    return yield* unquote(this.bytesOf(span));
   }
 
   /** The name of a member as a JSON string, with its quotes. */

@@ -54,7 +54,7 @@ test('a path selects what the model selects, in the same order', async () => {
   const step = fc.tuple(fc.boolean(), fc.array(selector, { minLength: 1, maxLength: 2 }));
   const property = fc.property(document, fc.array(step, { maxLength: 3 }), (root, steps) => {
     let path = '$';
-    let expected = [root];
+    let expected: unknown[] = [root];
     for (const [descends, selectors] of steps) {
       path += `${descends ? '..' : ''}[${selectors.map(({ text }) => text).join(', ')}]`;
       const parents = descends ? expected.flatMap(withDescendants) : expected;
@@ -72,7 +72,7 @@ test('any sequence of tokens is a path, or is refused with a printable message',
       assert.ok(Array.isArray(JSON.parse(selected('{"a":[0,{"a":null}],"é":"a"}', parts.join('')))));
     } catch (error) {
       if (!(error instanceof JsonError)) throw error;
-      assert.match(error.message, /^invalid JSON path at byte \d+: [ -~]+$/);
+      assert.match(error.message, /^[ -~]*JSON path[ -~]*$/);
     }
   });
   await fc.assert(property, { seed: 1, numRuns: 5000 });
