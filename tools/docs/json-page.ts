@@ -22,7 +22,8 @@ ms since 1970. \`bytes\` is a string if it is valid UTF-8, and otherwise \`{"hex
 [glossary](glossary.md#older-names-in-json-metrics-and-formats) explains names such as \`seats\`.
 
 For a collection, \`torc get\` has no \`context\`, and adds \`type\`, \`length\` and \`elements\`. An element is \`bytes\`, or
-has the fields \`field\` and \`value\` (hash), \`member\` and \`score\` (sorted set), or \`id\` and \`fields\` (stream).`;
+has the fields \`field\` and \`value\` (hash), \`member\` and \`score\` (sorted set), or \`id\` and \`fields\` (stream).
+For a JSON document it adds \`type\`, and the text as \`document\`.`;
 
 /** The functions that print JSON, with the position of the argument that they print. */
 const PRINTERS: Readonly<Record<string, number>> = { printJson: 0, jsonLine: 0, printReport: 1 };

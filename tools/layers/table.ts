@@ -42,7 +42,7 @@ export const layers: readonly Layer[] = [
   {
     name: 'cli',
     about: 'the command line',
-    imports: ['server', 'client', 'sim', 'rdb', 'storage', 'wire', 'base'],
+    imports: ['server', 'client', 'sim', 'rdb', 'json', 'storage', 'wire', 'base'],
     testsMay: [],
     pure: false,
   },
@@ -89,7 +89,7 @@ export const layers: readonly Layer[] = [
   {
     name: 'commands',
     about: 'Redis commands: table, execution, routing',
-    imports: ['lua', 'control', 'ring', 'node', 'collections', 'json', 'rdb', 'storage', 'wire', 'base'],
+    imports: ['lua', 'control', 'ring', 'node', 'collections', 'rdb', 'json', 'storage', 'wire', 'base'],
     testsMay: ['sim', 'server'],
     pure: true,
     // The folder of a data command's family reaches a ring only through `ring-access.ts` and `routing`.
@@ -142,15 +142,15 @@ export const layers: readonly Layer[] = [
     pure: true,
   },
   {
-    name: 'json',
-    about: 'JSON text and paths, on bytes',
-    imports: ['base'],
+    name: 'rdb',
+    about: "Redis's file and DUMP formats",
+    imports: ['json', 'base'],
     testsMay: [],
     pure: true,
   },
   {
-    name: 'rdb',
-    about: "Redis's file and DUMP formats",
+    name: 'json',
+    about: 'JSON text and paths, on bytes',
     imports: ['base'],
     testsMay: [],
     pure: true,

@@ -31,7 +31,7 @@ const FORMAT_UPGRADES: readonly FormatUpgrade[] = [
       allowsCollections: true,
     }),
   },
-  // The level `sloppy` in the databases' default levels.
+  // The level `sloppy` in the databases' default levels, and JSON documents.
   {
     protocol: 7,
     isIn: (topology) => labelOf(topology, LEVELS_LABEL) !== undefined,

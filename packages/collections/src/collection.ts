@@ -1,6 +1,6 @@
 /**
- * A hash, list, set, sorted set, stream or paged string, opened for one command. It consists of some fixed-size fields
- * and some trees, whose meaning its type defines.
+ * A hash, list, set, sorted set, stream, JSON document or paged string, opened for one command. It consists of some
+ * fixed-size fields and some trees, whose meaning its type defines.
  *
  * Every collection has one more tree than its type uses. This last tree lists the subtrees that `trim` has detached,
  * until `freeDetached` has freed their pages. Its keys are empty, and each value is:

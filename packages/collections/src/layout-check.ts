@@ -6,7 +6,7 @@
  * Both functions throw a `DamagedCollectionError`.
  */
 import type { ByteRange } from '@torc/base/byte-range';
-import { type CollectionType, HASH, LIST, SET, SORTED_SET, STREAM } from '@torc/base/record/value-type';
+import { type CollectionType, HASH, JSON_DOCUMENT, LIST, SET, SORTED_SET, STREAM } from '@torc/base/record/value-type';
 import type { Collection } from './collection.ts';
 import { DamagedCollectionError } from './pages/damaged-collection-error.ts';
 import { OVERFLOW_PAGE_KIND } from './pages/page-store.ts';
@@ -14,6 +14,7 @@ import type { EmptyCollectionTemplate } from './template.ts';
 import { verifyNodeAndEntryCount, verifyNode } from './tree/check.ts';
 import { Node, NODE_HEADER_BYTES } from './tree/node.ts';
 import { EMPTY_HASH_TEMPLATE } from './types/hash.ts';
+import { EMPTY_JSON_DOCUMENT_TEMPLATE } from './types/json-document.ts';
 import { EMPTY_LIST_TEMPLATE } from './types/list.ts';
 import { EMPTY_SET_TEMPLATE } from './types/set.ts';
 import { EMPTY_SORTED_SET_TEMPLATE } from './types/sorted-set.ts';
@@ -25,6 +26,7 @@ const SHAPES: Readonly<Record<CollectionType, EmptyCollectionTemplate>> = {
   [SET]: EMPTY_SET_TEMPLATE,
   [SORTED_SET]: EMPTY_SORTED_SET_TEMPLATE,
   [STREAM]: EMPTY_STREAM_TEMPLATE,
+  [JSON_DOCUMENT]: EMPTY_JSON_DOCUMENT_TEMPLATE,
 };
 
 /** The offset of the number of trees in a head. The length of the fields follows it. */

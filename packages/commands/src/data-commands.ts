@@ -18,6 +18,10 @@ import { HGET_COMMANDS } from './hashes/hget.ts';
 import { HSET_COMMANDS } from './hashes/hset.ts';
 import { HSETEX_COMMANDS } from './hashes/hsetex.ts';
 import { HYPERLOGLOG_COMMANDS } from './hyperloglog/pfadd.ts';
+import { JSON_EDIT_COMMANDS } from './json/edit.ts';
+import { JSON_GET_COMMANDS } from './json/get.ts';
+import { JSON_INSPECT_COMMANDS } from './json/inspect.ts';
+import { JSON_SET_COMMANDS } from './json/set.ts';
 import { DEL_COMMANDS } from './keys/del.ts';
 import { EXPIRE_COMMANDS } from './keys/expire.ts';
 import { FLUSH_COMMANDS } from './keys/flush.ts';
@@ -100,6 +104,12 @@ export const DATA_COMMANDS: readonly Command[] = [
   ...defineCommandGroup('hyperloglog', HYPERLOGLOG_COMMANDS),
   ...defineCommandGroup('stream', [...XADD_COMMANDS, ...XDELEX_COMMANDS, ...XRANGE_COMMANDS, ...XREADGROUP_COMMANDS]),
   ...defineCommandGroup('stream', [...XCLAIM_COMMANDS, torcSetPending, xgroup, xinfo, xpending, xread]),
+  ...defineCommandGroup('json', [
+    ...JSON_EDIT_COMMANDS,
+    ...JSON_GET_COMMANDS,
+    ...JSON_INSPECT_COMMANDS,
+    ...JSON_SET_COMMANDS,
+  ]),
   ...defineCommandGroup('transactions', [...EXEC_COMMANDS, ...WATCH_COMMANDS]),
   ...defineCommandGroup('pubsub', [...PUBLISH_COMMANDS, pubsub]),
   ...defineCommandGroup('scripting', [...EVAL_COMMANDS, functionCommand, script]),

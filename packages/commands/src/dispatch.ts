@@ -6,6 +6,7 @@ import { permissionErrorOf } from './acl/access-check.ts';
 import type { Call } from './call.ts';
 import type { Command } from './command.ts';
 import { EXEC_ABORT, subscriberModeError, unknownCommand, unknownSubcommand, wrongArity } from './errors.ts';
+import { refusalForOlderMember } from './json/ring-formats.ts';
 import { consistencyLevelOf } from './routing/levels.ts';
 import type { CommandTable } from './table/command-table.ts';
 import { MAX_QUEUED_BYTES, MAX_QUEUED_COMMANDS, type Transaction } from './transaction.ts';
@@ -27,6 +28,8 @@ export function dispatch(call: Call, table: CommandTable, begun?: Command): Comm
   if (session.isInSubscriberMode && command.runsWhileSubscribed !== true) {
     return reject(call, command, subscriberModeError(command));
   }
+  const unavailable = command.group === 'json' ? refusalForOlderMember(call) : undefined;
+  if (unavailable !== undefined) return reject(call, command, unavailable);
   if (session.transaction?.isOpen === true && command.skipsQueue !== true) {
     return enqueue(call, command, session.transaction);
   }

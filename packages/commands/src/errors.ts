@@ -120,7 +120,6 @@ const SUBCOMMAND_ADVICE: ReadonlyMap<string, string> = new Map(
 /** Advice for the commands of Redis's modules, by the prefix of their names. */
 const MODULE_ADVICE: ReadonlyMap<string, string> = new Map(
   Object.entries({
-    json: 'store the document as a string, or its fields in a hash',
     ft: 'keep indexes in sets or sorted sets, or use a search engine',
     bf: 'use a set, or a bitmap with SETBIT and GETBIT',
     cf: 'use a set',
@@ -128,7 +127,7 @@ const MODULE_ADVICE: ReadonlyMap<string, string> = new Map(
     topk: 'count with ZINCRBY',
     tdigest: 'keep the samples in a sorted set',
     ts: 'keep the samples in a stream, or in a sorted set with the time as the score',
-  }).map(([prefix, instead]) => [`${prefix}.`, `Torc has no modules, such as ${prefix.toUpperCase()}.*: ${instead}`]),
+  }).map(([prefix, instead]) => [`${prefix}.`, `Torc has no ${prefix.toUpperCase()}.* commands: ${instead}`]),
 );
 
 /** Whether Redis has this command, or `container|subcommand`, and Torc does not. */

@@ -163,6 +163,11 @@ function waitAfter(restart: Restart, call: Call, command: Command, waiting: Wait
       // Only a routed command has an age and a deadline, and can be returned to its sender.
       if (!origin.isForwarded) return continueWith({ kind: 'forward' });
       return { reason: 'transaction', until: need.wait().then(stepAfterConflict) };
+    case 'formats':
+      return {
+        reason: 'pause',
+        until: need.wait().then((error) => (error === undefined ? START : failureStep(error))),
+      };
     case 'records':
       // Commands across slots make their attempts in `cross-slot/cross-slot-call.ts`.
       throw restart;

@@ -1,8 +1,10 @@
 /** The server's interface to the ring: scans, members and key locations. Commands with keys use `RouterApi` instead. */
 import type { Clock } from '@torc/base/ports/clock';
 import type { Level } from '@torc/base/consistency-level';
+import { hasFormats } from '@torc/cluster/format-upgrades';
 import { quiescedMembersOf } from '@torc/cluster/topology/out-of-service';
 import type { Member as TopologyMember, PlacedReplica, Topology } from '@torc/cluster/topology/topology';
+import { awaitFormats, obstacleToFormats } from '@torc/ring/membership/agreed-formats';
 import type { GossipStats } from '@torc/ring/membership/gossip-host';
 import type { RejectedOutcome } from '@torc/ring/outcome';
 import type { PeerLinkStats } from '@torc/ring/peers/peers';
@@ -139,6 +141,17 @@ export class RingApi {
   /** Whether a member has announced a lower protocol. */
   hasMemberBelow(protocol: number): boolean {
     return this.#member.peers.protocols.anyKnownToLack(protocol);
+  }
+
+  /** Returns `undefined` if the ring has agreed on the formats of a protocol, and otherwise the reason. */
+  obstacleToFormats(protocol: number): string | undefined {
+    return hasFormats(this.#member.ring.topology, protocol) ? undefined : obstacleToFormats(this.#member, protocol);
+  }
+
+  /** Like `obstacleToFormats`, but waits if the ring is about to agree. */
+  awaitFormats(protocol: number): Promise<string | undefined> {
+    const { peers, ring } = this.#member;
+    return awaitFormats({ clock: this.#clock, peers, ring }, protocol);
   }
 
   /** See `RingFeeds.read`. */

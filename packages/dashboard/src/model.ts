@@ -270,7 +270,7 @@ export interface Replica {
   readonly held: string;
 }
 
-export const KEY_TYPES = ['string', 'hash', 'list', 'set', 'zset', 'stream'] as const;
+export const KEY_TYPES = ['string', 'hash', 'list', 'set', 'zset', 'stream', 'ReJSON-RL'] as const;
 
 /** The body of `POST /page/keys`. */
 export interface KeyListQuery {

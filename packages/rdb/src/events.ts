@@ -3,7 +3,7 @@
  *
  *     file       = header (aux | library | omitted | key)*
  *     key        = string | skipped | begin content* (end | skipped)
- *     content    = elements | fields | scores | stream
+ *     content    = elements | fields | scores | document | stream
  *     stream     = entries* stream-state (group (consumer pending*)*)*
  *
  * `omitted` may also occur among a key's content. A collection may have no content; only a stream exists in that case.
@@ -11,7 +11,7 @@
  */
 import type { RdbFormat } from './format.ts';
 
-export type CollectionType = 'list' | 'set' | 'zset' | 'hash' | 'stream';
+export type CollectionType = 'list' | 'set' | 'zset' | 'hash' | 'stream' | 'json';
 
 export interface RdbKey {
   readonly db: number;
@@ -70,12 +70,20 @@ export interface PendingEntry {
   readonly deliveries: bigint;
 }
 
+/** The whole content of a key of the type `json`. It has not been validated: see `canonicalTextOf`. */
+export interface DocumentEvent {
+  readonly kind: 'document';
+  readonly bytes: Uint8Array;
+  readonly isCbor: boolean;
+}
+
 /** A batch has at most 1,024 items, and ends with the item that takes it past 1 MiB. It is never empty. */
 export type CollectionItemsEvent =
   /** The elements of a list from left to right, or the members of a set. */
   | { readonly kind: 'elements'; readonly elements: readonly Uint8Array[] }
   | { readonly kind: 'fields'; readonly fields: readonly HashField[] }
   | { readonly kind: 'scores'; readonly members: readonly ScoredMember[] }
+  | DocumentEvent
   /** In ascending order of IDs. */
   | { readonly kind: 'entries'; readonly entries: readonly StreamEntry[] }
   | ({ readonly kind: 'stream-state' } & StreamState)
@@ -93,7 +101,7 @@ export interface SkippedKey {
   readonly kind: 'skipped';
   readonly key: RdbKey;
   readonly reason: 'module' | 'unsupported-type' | 'too-large' | 'unreadable';
-  /** A noun phrase for messages, such as "a value of the module type ReJSON-RL". */
+  /** A noun phrase for messages, such as "a value of the module type MBbloom--". */
   readonly detail: string;
 }
 

@@ -122,3 +122,6 @@ export const GROUP_ENTRIES_READ_UNKNOWN: bigint = (1n << 64n) - 1n;
 export function formatOfPayload(version: number): RdbFormat {
   return { dialect: version >= FIRST_VALKEY_RDB_VERSION ? 'valkey' : 'redis', version };
 }
+
+/** The tags that precede each part of a module's value. */
+export const MODULE_TAG = { end: 0, signed: 1, unsigned: 2, float: 3, double: 4, string: 5 } as const;

@@ -3,12 +3,13 @@
  * an earlier release cannot read, so that this release refuses the directory.
  */
 import { COLLECTION_RECORD_FORMAT_VERSION, VALUE_TYPE_SHIFT } from '@torc/base/record/codec';
-import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
+import { JSON_DOCUMENT, PAGED_STRING } from '@torc/base/record/value-type';
 import type { CommitLog } from './commit-log/commit-log.ts';
 import {
   FILE_FORMAT_VERSION,
   FORMAT_VERSION_OF_RELEASE_0_4,
   FORMAT_VERSION_WITH_COLLECTIONS,
+  FORMAT_VERSION_OF_RELEASE_0_7,
 } from './commit-log/frame.ts';
 
 export class DirectoryFormat {
@@ -51,6 +52,7 @@ export class DirectoryFormat {
 /** Returns the oldest version of a directory that may hold a record. The arguments are the record's first two bytes. */
 export function formatVersionOfRecord(recordVersion: number, flags: number): number {
   if (recordVersion !== COLLECTION_RECORD_FORMAT_VERSION) return FILE_FORMAT_VERSION;
-  const isNewType = flags >>> VALUE_TYPE_SHIFT > COLLECTION_PAGE_VALUE_TYPE;
-  return isNewType ? FORMAT_VERSION_OF_RELEASE_0_4 : FORMAT_VERSION_WITH_COLLECTIONS;
+  const type = flags >>> VALUE_TYPE_SHIFT;
+  if (type === JSON_DOCUMENT) return FORMAT_VERSION_OF_RELEASE_0_7;
+  return type === PAGED_STRING ? FORMAT_VERSION_OF_RELEASE_0_4 : FORMAT_VERSION_WITH_COLLECTIONS;
 }

@@ -64,3 +64,17 @@ export const FIXTURE_PAGED_STRINGS: readonly Contents[] = [
     ],
   },
 ];
+
+export const FIXTURE_JSON_DOCUMENTS: readonly Contents[] = [
+  {
+    writes: ['JSON.SET small $ {"2":1.0,"1":[]}', 'JSON.ARRAPPEND small $.1 null'],
+    reads: [['JSON.GET small', '{"2":1.0,"1":[null]}']],
+  },
+  {
+    writes: [`JSON.SET paged $ ["${'abc'.repeat(100)}"]`, 'PEXPIREAT paged 4000000000000'],
+    reads: [
+      ['JSON.STRLEN paged [0]', '300'],
+      ['PEXPIRETIME paged', '4000000000000'],
+    ],
+  },
+];

@@ -4,7 +4,7 @@ import { checkCollections } from '@torc/node/collector/check-collections';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { sendCommandLine } from '@torc/testkit/clients/acl-client';
 import { StandaloneNode } from '../../support/standalone-node.ts';
-import { FIXTURE_COLLECTIONS, FIXTURE_PAGED_STRINGS } from './fixture-contents.ts';
+import { FIXTURE_COLLECTIONS, FIXTURE_JSON_DOCUMENTS, FIXTURE_PAGED_STRINGS } from './fixture-contents.ts';
 
 test('a data directory with version 1 of the collection format opens, and has all five types', async () => {
   await using node = await StandaloneNode.start({}, new URL('fixtures/collections-1', import.meta.url));
@@ -27,4 +27,15 @@ test('a data directory with version 1 of the format of paged strings opens, what
   const { engine } = node.server.node;
   assert.deepEqual(checkCollections(engine), { collections: 2, pages: 10, broken: [], unreachable: [] });
   assert.equal(engine.formatVersion, 4);
+});
+
+test('a data directory with version 1 of the format of JSON documents opens', async () => {
+  await using node = await StandaloneNode.start({}, new URL('fixtures/json-1', import.meta.url));
+  using client = await RawRespClient.connect(node.port);
+  for (const [line, reply] of FIXTURE_JSON_DOCUMENTS.flatMap(({ reads }) => reads)) {
+    assert.equal(await sendCommandLine(client, line), reply, line);
+  }
+  const { engine } = node.server.node;
+  assert.deepEqual(checkCollections(engine), { collections: 2, pages: 2, broken: [], unreachable: [] });
+  assert.equal(engine.formatVersion, 6);
 });

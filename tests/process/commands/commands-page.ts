@@ -13,6 +13,7 @@ const GROUPS: readonly (readonly [CommandGroup, string])[] = [
   ['set', 'Sets'],
   ['sorted-set', 'Sorted sets'],
   ['stream', 'Streams'],
+  ['json', 'JSON'],
   ['geo', 'Geo'],
   ['hyperloglog', 'HyperLogLog'],
   ['generic', 'Keys'],
@@ -78,6 +79,10 @@ function differences(): string {
     [
       '`SET` with `IFEQ`, `IFNE`, `IFDEQ` or `IFDNE`',
       'added in Redis 8.4, and compared with Redis 8.8; with `GET` and a malformed digest, Redis sends the value before the error, and Torc only the error',
+    ],
+    [
+      '`JSON.*`',
+      'follows Redis 8, but is not compared with it; see [JSON documents](../using/json.md#differences-from-redis)',
     ],
     ['expiry beyond 2^53 ms', 'The key expires at 2^53 − 1 ms, in the year 287,396'],
     ['values beyond the limit', '`ERR value too long …`: the default limit is 16 MiB'],

@@ -168,7 +168,7 @@ describe('DUMP and RESTORE', { skip: skipUnlessTorc }, () => {
       ['01 00', /Bad data format/],
       ['01 03 0161 0162', /Bad data format/],
       ['00 0161 00', /Bad data format/],
-      ['07 8145e25238df912c03 00', /has a value of the module type ReJSON-RL, which Torc cannot store/],
+      ['07 8145e25238df912c05 00', /has a value of the module type ReJSON-RL in encoding 5, which Torc cannot store/],
       [longElement, /too long/],
     ] as const) {
       const words = ['RESTORE', 'k', '0', sealed(value), 'REPLACE'];

@@ -108,7 +108,15 @@ export const RULES: ReadonlyMap<string, DifferenceRule> = new Map([
       allows: (torc, redis) => torc.kind === '$' && torc.text?.length === redis.text?.length,
     },
   ],
-  ['acl|cat', UNORDERED],
+  ['module|list', sameKind('Torc lists the modules whose commands it has built in')],
+  [
+    'acl|cat',
+    {
+      why: `${UNORDERED.why}; Torc also has the category \`json\``,
+      allows: (torc, ...rest) =>
+        UNORDERED.allows({ ...torc, parts: torc.parts.filter(({ text }) => text !== 'json') }, ...rest),
+    },
+  ],
   ['acl|log', sameShape('ages and addresses are specific to each server')],
   ['acl|load', NO_ACL_FILE],
   ['acl|save', NO_ACL_FILE],
@@ -193,7 +201,6 @@ export const TORC_ONLY_COMMANDS: ReadonlyMap<string, string> = new Map([
 
 /** Whether the command, or the container command that it belongs to, is in `TORC_ONLY_COMMANDS` or newer than 7.0. */
 export function isTorcOnly(name: string): boolean {
-  return (
-    TORC_ONLY_COMMANDS.has(name) || TORC_ONLY_COMMANDS.has(name.split('|')[0] as string) || isNewerThanRedis7(name)
-  );
+  if (name.startsWith('json.') || isNewerThanRedis7(name)) return true;
+  return TORC_ONLY_COMMANDS.has(name) || TORC_ONLY_COMMANDS.has(name.split('|')[0] as string);
 }

@@ -166,7 +166,7 @@ describe('torc import of append-only files', { timeout: 480_000 }, () => {
   test('an incomplete end, and the keys of commands that Torc lacks, are named and left out', async () => {
     const log = logOf(
       'SET a 1; MULTI; INCR a; EXEC',
-      'JSON.SET doc $ {}; RENAME doc renamed; JSON.SET gone $ {}; DEL gone; JSON.SET replaced $ {}; SET replaced x',
+      'BF.ADD doc x; RENAME doc renamed; BF.ADD gone x; DEL gone; BF.ADD replaced x; SET replaced x',
       'SADD set x; SADDEX set 5 y; SUNIONSTORE derived set',
       'XADD stream MAXLEN = 5 IDMP producer first 1-0 a b',
       'MULTI; INCR a; INCR a',
@@ -175,7 +175,7 @@ describe('torc import of append-only files', { timeout: 480_000 }, () => {
     const { code, err } = await sh('torc import keys.aof');
     assert.deepEqual([code, await keysIn(0), await ask('GET a')], [1, ['a', 'replaced', 'stream'], '2']);
     assert.deepEqual(err.match(/(?<=key ")\w+(?=": skipped)/g)?.sort(), ['derived', 'renamed', 'set']);
-    assert.match(err, /"renamed": skipped: it has changes by JSON.SET, which Torc lacks/);
+    assert.match(err, /"renamed": skipped: it has changes by BF.ADD, which Torc lacks/);
     assert.match(err, /^left out the IDs by which XADD IDMP detects duplicates/m);
     assert.match(err, /^left out an incomplete transaction \(1 command\) at the end/m);
   });

@@ -104,10 +104,10 @@ describe('the live page', { skip: chromiumMissing, timeout: 600_000 }, () => {
       .waitFor();
     await client.command('SET', 'json', '{"id":9007199254740993,"tags":["<b>"]}');
     await client.command('HINCRBY', 'json', 'field', '1');
-    await client.command('JSON.GET', 'json');
+    await client.command('BF.ADD', 'json');
     await visit
       .card('Errors')
-      .getByText(/^Unknown commands: .*JSON\.GET/)
+      .getByText(/^Unknown commands: .*BF\.ADD/)
       .waitFor();
     await visit
       .card('Ring')

@@ -24,7 +24,15 @@ const SETUPS: Readonly<Record<string, Setup>> = {
 /** All families share one server for each setup, because a ring's start costs more than most families. */
 const servers = new Map<Setup, SimulatedTorc>();
 
-const COLLECTION_FAMILIES: ReadonlySet<string> = new Set(['geo', 'hash', 'list', 'set', 'sorted-set', 'stream']);
+const COLLECTION_FAMILIES: ReadonlySet<string> = new Set([
+  'geo',
+  'hash',
+  'json',
+  'list',
+  'set',
+  'sorted-set',
+  'stream',
+]);
 
 /** These commands need a long script that is running, or a random cursor from an earlier reply. Other tests do that. */
 const ONLY_ERRORS: ReadonlySet<string> = new Set(['script|kill', 'function|kill', 'torc.feed|read']);

@@ -18,14 +18,17 @@ const AGGREGATES: Readonly<Record<string, { readonly name: string; readonly mark
   '>': { name: 'push', marker: '!' },
 };
 
-/** Splits a request at spaces. An argument in double quotes may contain spaces, and escapes such as `\n` and `\xff`. */
+/**
+ * Splits a request at spaces. An argument in quotes may contain spaces, and in double quotes also escapes such as `\n`
+ * and `\xff`.
+ */
 export function argumentsOf(request: string): Buffer[] {
   const bytes = Buffer.from(request).toString('latin1');
-  return Array.from(bytes.matchAll(/"((?:\\.|[^"\\])*)"|[^ ]+/g), ([word, quoted]) => {
+  return Array.from(bytes.matchAll(/"((?:\\.|[^"\\])*)"|'([^']*)'|[^ ]+/g), ([word, quoted, literal]) => {
     const unescaped = quoted?.replaceAll(/\\(x[\da-f]{2}|.)/g, (_, code: string) =>
       code.length > 1 ? String.fromCharCode(Number.parseInt(code.slice(1), 16)) : (ESCAPES[code] ?? code),
     );
-    return Buffer.from(unescaped ?? word, 'latin1');
+    return Buffer.from(unescaped ?? literal ?? word, 'latin1');
   });
 }
 

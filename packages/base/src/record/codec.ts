@@ -18,7 +18,7 @@ import {
 } from './vector-codec.ts';
 import { MAX_STAMP } from './dot.ts';
 import { compareSiblings, type Sibling, type TorcRecord } from './record.ts';
-import { PAGED_STRING, STRING, type ValueType } from './value-type.ts';
+import { MAX_VALUE_TYPE, STRING, type ValueType } from './value-type.ts';
 import { allocateSlabBytes, copyToSlab } from '../slab.ts';
 
 export const STRING_RECORD_FORMAT_VERSION = 1;
@@ -32,7 +32,7 @@ export const FLAG_TOMBSTONE = 1;
 export const FLAG_OPERATION_ID = 2;
 export const FLAG_HAS_LAST_WRITE_WINS_STAMP = 4;
 export const VALUE_TYPE_SHIFT = 3;
-export const VALUE_TYPE_MASK: number = 7 << VALUE_TYPE_SHIFT;
+export const VALUE_TYPE_MASK: number = 15 << VALUE_TYPE_SHIFT;
 export const KNOWN_RECORD_FLAGS_MASK: number =
   FLAG_TOMBSTONE | FLAG_OPERATION_ID | FLAG_HAS_LAST_WRITE_WINS_STAMP | VALUE_TYPE_MASK;
 
@@ -189,7 +189,7 @@ class RecordReader {
     const tombstone = (flags & FLAG_TOMBSTONE) !== 0;
     this.#require(!tombstone || valueLength === 0, 'a tombstone has a value');
     const type = flags >>> VALUE_TYPE_SHIFT;
-    this.#require(type <= (tombstone ? STRING : PAGED_STRING), 'unknown flags');
+    this.#require(type <= (tombstone ? STRING : MAX_VALUE_TYPE), 'unknown flags');
     const valueAt = this.#take(valueLength);
     // Assign the fields one by one: this is a hot path, and a literal with conditional spreads is ten times slower.
     const sibling: Writable<Sibling> = { dot, value: copyToSlab(bytes, valueAt, valueAt + valueLength) };

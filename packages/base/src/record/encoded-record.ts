@@ -20,7 +20,7 @@ import {
 } from './codec.ts';
 import { MAX_STAMP } from './dot.ts';
 import { VECTOR_PRUNE_THRESHOLD_ENTRIES } from './prune.ts';
-import { PAGED_STRING, STRING, type ValueType } from './value-type.ts';
+import { MAX_VALUE_TYPE, STRING, type ValueType } from './value-type.ts';
 
 const FIRST_STAMP_BYTES = 8;
 
@@ -142,7 +142,7 @@ export function isSingleSiblingRecord(bytes: Uint8Array, start: number, end: num
   const flags = bytes[start + 1] as number;
   if ((flags & ~KNOWN_RECORD_FLAGS_MASK) !== 0 || siblingCount(bytes, start) !== 1) return false;
   const type = flags >>> VALUE_TYPE_SHIFT;
-  if (type > PAGED_STRING || bytes[start] !== recordVersionOf(type)) return false;
+  if (type > MAX_VALUE_TYPE || bytes[start] !== recordVersionOf(type)) return false;
   const valueBytes = winningSiblingValueLength(bytes, start);
   if ((flags & FLAG_TOMBSTONE) !== 0 && (valueBytes !== 0 || type !== STRING)) return false;
   if (!(winningSiblingStamp(bytes, start) <= MAX_STAMP && winningSiblingExpiresAtMs(bytes, start) <= MAX_STAMP))

@@ -9,7 +9,14 @@ import { sumBy } from '../sum-by.ts';
 export const ESTIMATE_TOLERANCE = 1.25;
 
 const RECORD_BYTES = 52;
-const HEAD_BYTES: Readonly<Record<CollectionType, number>> = { list: 32, set: 33, zset: 42, hash: 58, stream: 90 };
+const HEAD_BYTES: Readonly<Record<CollectionType, number>> = {
+  list: 32,
+  set: 33,
+  zset: 42,
+  hash: 58,
+  stream: 90,
+  json: 32,
+};
 const ITEM_BYTES = { element: 8, score: 16, fieldExpiry: 40, entry: 23, entryString: 2, group: 50, pending: 90 };
 /** A larger collection has pages, and a larger sorted set stores each member twice. */
 const MAX_INLINE_BYTES = 2048;
@@ -34,7 +41,7 @@ export class LoadSize {
   }
 
   addCollection({ db, name, type, itemBytes }: MeasuredCollection): void {
-    const factor = itemBytes <= MAX_INLINE_BYTES ? 1 : PAGED_FACTOR * (type === 'zset' ? 2 : 1);
+    const factor = itemBytes <= MAX_INLINE_BYTES || type === 'json' ? 1 : PAGED_FACTOR * (type === 'zset' ? 2 : 1);
     this.addRecord(db, name.length + HEAD_BYTES[type] + factor * itemBytes);
   }
 
@@ -48,6 +55,8 @@ export function storedBytesOf(event: CollectionItemsEvent): number {
   switch (event.kind) {
     case 'elements':
       return sumBy(event.elements, ({ length }) => ITEM_BYTES.element + length);
+    case 'document':
+      return ITEM_BYTES.element + event.bytes.length;
     case 'fields':
       return sumBy(event.fields, ({ field, value, expiresAtMs }) => {
         const expiryBytes = expiresAtMs === undefined ? 0 : ITEM_BYTES.fieldExpiry + field.length;

@@ -7,7 +7,7 @@ import type { Store } from '@torc/client/api/store';
 import { ErrorReply } from '@torc/wire/resp/reply';
 import { Command, Option } from 'commander';
 import { AskError } from '@torc/server/net/ask-server';
-import { type JsonTextOrHexBytes, toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
+import { type JsonTextOrHexBytes, printableValue, toJsonBytes, quoteBytes } from '@torc/server/bytes-text';
 import { sendCommandToNode, type NodeEndpoint } from '../ask-node.ts';
 import { addKeyOptions, parseKeyArgument, type KeyCommandFlags } from '../flags/data-flags.ts';
 import { integerParser } from '../flags/flag-values.ts';
@@ -99,8 +99,6 @@ async function getCollection(
   const { level, json, limit, siblings } = flags;
   const send: SendCommand = (words) => store.command(words, level === undefined ? {} : { level }).catch(failRead);
   const type = String(await send(['TYPE', key]));
-  const reader = COLLECTION_READERS[type];
-  if (reader === undefined) throw new TorcError('invalid', `the type of ${quoteBytes(key)} is now ${type}: try again`);
   if (siblings && !json && versions !== undefined) {
     const rows = versions.map((version, at) => ({ ...versionRow(version), ...(at === 0 && { VALUE: `a ${type}` }) }));
     process.stdout.write(renderTable(rows));
@@ -109,6 +107,14 @@ async function getCollection(
   const jsonFields = json
     ? { key: toJsonBytes(key), values: [], versions: versions?.map(versionJson) ?? null }
     : undefined;
+  const reader = COLLECTION_READERS[type];
+  const document = type === 'ReJSON-RL' ? ((await send(['JSON.GET', key])) as Uint8Array | null) : null;
+  if (document !== null) {
+    if (json) printJson({ ...jsonFields, type, document: toJsonBytes(document) });
+    else process.stdout.write(process.stdout.isTTY ? `${printableValue(document)}\n` : document);
+    return 0;
+  }
+  if (reader === undefined) throw new TorcError('invalid', `the type of ${quoteBytes(key)} is now ${type}: try again`);
   await printCollection(send, { key, type, reader, limit, jsonFields });
   return 0;
 }

@@ -26,7 +26,7 @@ export class CollectionCommands {
     this.#type = type;
   }
 
-  /** Appends the commands for an event, and returns the number of its items. */
+  /** Appends the commands for an event, and returns the number of its items. A document must be text. */
   write(commands: CommandWriter, event: CollectionItemsEvent): number {
     const { name } = this;
     switch (event.kind) {
@@ -36,6 +36,9 @@ export class CollectionCommands {
         for (const element of event.elements) commands.word(element);
         this.length += event.elements.length;
         return event.elements.length;
+      case 'document':
+        commands.command('JSON.SET', name, '$', event.bytes);
+        return 1;
       case 'fields':
         this.#fields(commands, event.fields);
         return event.fields.length;

@@ -3,10 +3,11 @@
  * the target cannot hold. An import, its dry run and its verification share it, so they agree on what is imported.
  */
 import { createHash } from 'node:crypto';
-import type { CollectionItemsEvent, RdbEvent, RdbKey, SkippedKey } from '@torc/rdb/events';
+import type { CollectionItemsEvent, DocumentEvent, RdbEvent, RdbKey, SkippedKey } from '@torc/rdb/events';
 import { LoadSize, type MeasuredCollection, storedBytesOf } from '../budget/load-size.ts';
 import { sizeText } from '../table.ts';
 import { DATABASE_COUNT, type DatabaseMap } from './database-map.ts';
+import { withCanonicalText } from './documents.ts';
 import { FullBudgetError } from './import-error.ts';
 import {
   type BackpressurePromise,
@@ -117,10 +118,21 @@ export class KeyFilter {
       case 'omitted':
         this.#report(event.key, `left out ${event.detail}`);
         return undefined;
+      case 'document':
+        return this.#open === undefined ? undefined : this.#document(this.#open, event);
       default:
         if (this.#measured !== undefined) this.#measured.itemBytes += storedBytesOf(event);
         return this.#open === undefined ? undefined : this.#content(this.#open, event);
     }
+  }
+
+  #document(key: KeyToImport, event: DocumentEvent): BackpressurePromise {
+    const document = withCanonicalText(event);
+    if (typeof document === 'string') {
+      this.#measured = undefined;
+      this.#tally.fail(key, `skipped: it has ${document}`);
+    } else if (this.#measured !== undefined) this.#measured.itemBytes = storedBytesOf(document);
+    return this.#content(key, typeof document === 'string' ? event : document);
   }
 
   #library(code: Uint8Array): BackpressurePromise {
@@ -200,6 +212,8 @@ export class KeyFilter {
     switch (event.kind) {
       case 'elements':
         return event.elements.every(fits);
+      case 'document':
+        return fits(event.bytes);
       case 'fields':
         return event.fields.every(({ field, value }) => fits(field) && fits(value));
       case 'scores':

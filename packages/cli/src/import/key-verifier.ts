@@ -42,7 +42,7 @@ interface GroupTotals {
   pending: number;
 }
 
-const LENGTH_COMMANDS: Readonly<Record<CollectionType, string>> = {
+const LENGTH_COMMANDS: Readonly<Record<Exclude<CollectionType, 'json'>, string>> = {
   list: 'LLEN',
   set: 'SCARD',
   zset: 'ZCARD',
@@ -127,7 +127,9 @@ export class KeyVerifier implements KeySink {
     else if (event.kind === 'fields') this.#fields(key, event.fields, this.#expected);
     else if (event.kind === 'entries') this.#entries(key, event.entries);
     else if (event.kind === 'pending') for (const entry of event.entries) this.#pending(key, entry);
-    else if (event.kind === 'consumer') {
+    else if (event.kind === 'document') {
+      this.#probe(key, 'the document', ['JSON.GET', name], (reply) => isEqual(reply, event.bytes));
+    } else if (event.kind === 'consumer') {
       this.#consumer = event.name;
       this.#groupTotals.consumers += 1;
     } else if (event.kind === 'scores') {
@@ -142,7 +144,7 @@ export class KeyVerifier implements KeySink {
   }
 
   end(key: KeyToImport): BackpressurePromise {
-    if (key.type !== 'string') {
+    if (key.type !== 'string' && key.type !== 'json') {
       const [length, expiryMs] = [this.#length, this.#firstFieldExpiryMs];
       const matches = (reply: Reply): boolean => reply === length || (Number(reply) < length && hasPassed(expiryMs));
       this.#probe(key, 'the number of elements', [LENGTH_COMMANDS[key.type], key.name], matches);
@@ -287,6 +289,8 @@ function itemCountOf(event: CollectionItemsEvent): number {
   switch (event.kind) {
     case 'elements':
       return event.elements.length;
+    case 'document':
+      return 1;
     case 'fields':
       return 2 * event.fields.length;
     case 'scores':

@@ -27,7 +27,7 @@ import {
   parseJsonNonNegativeInteger,
 } from './values.ts';
 
-const TYPES = ['string', 'list', 'set', 'zset', 'hash', 'stream', 'library'] as const;
+const TYPES = ['string', 'list', 'set', 'zset', 'hash', 'stream', 'json', 'library'] as const;
 const STRING_PROPERTIES = ['db', 'key', 'type', 'value', 'expiresAtMs'];
 const COLLECTION_PROPERTIES = [...STRING_PROPERTIES, 'more', 'incomplete'];
 const STREAM_PROPERTIES = [...COLLECTION_PROPERTIES, 'state', 'group', 'consumer', 'pending'];
@@ -98,6 +98,7 @@ export class JsonLinesDecoder {
   *#collection(record: JsonObject, type: CollectionType): Generator<RdbEvent> {
     parseJsonObject(record, 'the record', type === 'stream' ? STREAM_PROPERTIES : COLLECTION_PROPERTIES);
     const isLast = !parseJsonBoolean(record['more'], '"more"');
+    if (type === 'json' && !isLast) throw new CodecError('a JSON document cannot continue on another line');
     const open = this.#open ?? { key: keyOf(record), type, stage: 0, lastId: ZERO_ENTRY_ID, entryCount: 0n };
     if (this.#open === undefined) yield { kind: 'begin', key: open.key, type };
     this.#open = isLast ? undefined : open;
@@ -143,7 +144,9 @@ function isSameKey(a: RdbKey, b: RdbKey): boolean {
  * Converts lazily, because the byte arrays for all elements of a long line would take far more memory than its text.
  */
 function* plainContent(value: unknown, type: CollectionType): Generator<CollectionItemsEvent> {
-  if (type === 'hash') {
+  if (type === 'json') {
+    yield { kind: 'document', bytes: parseJsonBytes(value, 'the text of a JSON document'), isCbor: false };
+  } else if (type === 'hash') {
     const all = Iterator.from(pairsOf(value, 'field', 'value', 'expiresAtMs')).map((pair) => ({
       field: parseJsonBytes(pair['field'], 'a field'),
       value: parseJsonBytes(pair['value'], "a field's value"),

@@ -2,8 +2,10 @@
  * Writes keys as JSON Lines, in the format of `docs/reference/json-lines.md`. Each batch of a collection becomes one
  * line, so that neither the writer nor a reader has to hold a large key.
  */
+import { finish } from '@torc/json/steps';
 import { entryIdText } from '@torc/rdb/entry-id';
 import type { CollectionItemsEvent, HashField, RdbEvent, RdbKey, StreamEntry } from '@torc/rdb/events';
+import { canonicalTextOf } from '@torc/rdb/json-document';
 import { type JsonTextOrHexBytes, toJsonBytes } from '@torc/server/bytes-text';
 
 const LONG_VALUE_BYTES = 1024 * 1024;
@@ -60,6 +62,8 @@ function contentOf(event: CollectionItemsEvent): object {
   switch (event.kind) {
     case 'elements':
       return { value: event.elements.map(valueOf) };
+    case 'document':
+      return { value: toJsonBytes(finish(canonicalTextOf(event))) };
     case 'fields':
       return { value: event.fields.map(fieldOf) };
     case 'scores':

@@ -71,7 +71,7 @@ export interface KeysOptions extends ListingOptions, Bounds<Bytes> {
   /** Only keys that begin with this. */
   readonly prefix?: Bytes | undefined;
   /** Only keys of this type. */
-  readonly type?: 'string' | 'hash' | 'list' | 'set' | 'zset' | 'stream' | undefined;
+  readonly type?: 'string' | 'hash' | 'list' | 'set' | 'zset' | 'stream' | 'ReJSON-RL' | undefined;
 }
 
 export interface EvalOptions extends CallOptions {

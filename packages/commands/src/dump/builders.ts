@@ -6,6 +6,7 @@ import type { Collection } from '@torc/collections/collection';
 import { ByteSpan } from '@torc/collections/pages/span';
 import type { EmptyCollectionTemplate } from '@torc/collections/template';
 import { Hash, EMPTY_HASH_TEMPLATE } from '@torc/collections/types/hash';
+import { EMPTY_JSON_DOCUMENT_TEMPLATE, writeDocumentText } from '@torc/collections/types/json-document';
 import { EMPTY_LIST_TEMPLATE, pushElements } from '@torc/collections/types/list';
 import { SetCollection, EMPTY_SET_TEMPLATE } from '@torc/collections/types/set';
 import { EMPTY_SORTED_SET_TEMPLATE, SortedSet } from '@torc/collections/types/sorted-set';
@@ -14,12 +15,15 @@ import { encodeEntry, encodedEntryBytes } from '@torc/collections/types/stream-e
 import { type Consumer, StreamGroup } from '@torc/collections/types/stream-group';
 import { narrowBigIntToNumberIfSafe, StreamId, type NumberOrBigInt64 } from '@torc/collections/types/stream-id';
 import type { CollectionType, CollectionItemsEvent, EntryId } from '@torc/rdb/events';
+import { canonicalTextOf } from '@torc/rdb/json-document';
 import { argsFromValues } from '../args.ts';
 import type { Call } from '../call.ts';
 import { newCollection } from '../collection-access.ts';
 import { CommandAborted } from '../errors.ts';
 import { MAX_EXPIRY_MS } from '../hashes/field-options.ts';
 import { updateKeyExpiryFromFieldTtls } from '../hashes/hash-access.ts';
+import { abortingOnJsonError } from '../json/documents.ts';
+import { requireJsonFormat } from '../json/ring-formats.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import { ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
 
@@ -45,7 +49,21 @@ export function newCollectionBuilder(call: Call, type: CollectionType, expiresAt
       return hashBuilder(call, new Hash(create(EMPTY_HASH_TEMPLATE), call.node.wallMs(), expiresAtMs));
     case 'stream':
       return new StreamBuilder(call, new Stream(create(EMPTY_STREAM_TEMPLATE)));
+    case 'json':
+      requireJsonFormat(call);
+      return documentBuilder(call, create(EMPTY_JSON_DOCUMENT_TEMPLATE));
   }
+}
+
+function documentBuilder(call: Call, document: Collection): CollectionBuilder {
+  return {
+    *add(event) {
+      if (event.kind !== 'document') return;
+      const text = yield* abortingOnJsonError(canonicalTextOf(event));
+      writeDocumentText(document, checked(call, text).view());
+    },
+    finish: () => requireValid(document.isChanged),
+  };
 }
 
 function listBuilder(call: Call, list: Collection): CollectionBuilder {

@@ -1,14 +1,16 @@
 /** Serializes values in the RDB encodings that list their elements one by one. Redis packs small ones as it loads. */
-import { HASH, LIST, PAGED_STRING, SET, SORTED_SET } from '@torc/base/record/value-type';
+import { HASH, JSON_DOCUMENT, LIST, PAGED_STRING, SET, SORTED_SET } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import type { ByteSpan } from '@torc/collections/pages/span';
 import { earliestFieldExpiry, Hash } from '@torc/collections/types/hash';
+import { readDocumentText } from '@torc/collections/types/json-document';
 import { ELEMENTS_TREE_INDEX } from '@torc/collections/types/list';
 import { PagedString } from '@torc/collections/types/paged-string';
 import { SetCollection } from '@torc/collections/types/set';
 import { SortedSet } from '@torc/collections/types/sorted-set';
 import { Stream } from '@torc/collections/types/stream';
-import { RDB_VALUE_TYPE } from '@torc/rdb/format';
+import { MODULE_TAG, RDB_VALUE_TYPE } from '@torc/rdb/format';
+import { JSON_TEXT_MODULE_ID } from '@torc/rdb/json-document';
 import type { RdbOutput } from '@torc/rdb/write/rdb-output';
 import { rdbSectionOfElements, type RdbValueSection, type RdbValueSections, singleItemRdbSection } from './sections.ts';
 import { streamToRdbSections } from './stream-sections.ts';
@@ -24,7 +26,11 @@ const STRING_ITEM_BYTES: number = 64 * 1024;
 
 export function* stringToRdbSections(value: Uint8Array | PagedString): RdbValueSections {
   yield header(RDB_VALUE_TYPE.string, value.length);
-  yield {
+  yield bytesSection(value);
+}
+
+function bytesSection(value: Uint8Array | PagedString): RdbValueSection {
+  return {
     count: Math.ceil(value.length / STRING_ITEM_BYTES),
     from(first) {
       let at = first * STRING_ITEM_BYTES;
@@ -43,6 +49,7 @@ export function collectionToRdbSections(collection: Collection, type: number, op
   if (type === SET) return setSections(new SetCollection(collection));
   if (type === SORTED_SET) return sortedSetSections(new SortedSet(collection));
   if (type === HASH) return hashSections(new Hash(collection, options.nowMs), options.keepsFieldExpiries);
+  if (type === JSON_DOCUMENT) return documentSections(readDocumentText(collection));
   return streamToRdbSections(new Stream(collection), options.entriesPerNode);
 }
 
@@ -83,6 +90,17 @@ function* hashSections(hash: Hash, keepsExpiries: boolean): RdbValueSections {
     writeSpan(out, map.field());
     writeSpan(out, map.value());
   });
+}
+
+function* documentSections(text: Uint8Array): RdbValueSections {
+  yield singleItemRdbSection((out) => {
+    out.u8(RDB_VALUE_TYPE.module);
+    out.length(JSON_TEXT_MODULE_ID);
+    out.length(MODULE_TAG.string);
+    out.length(text.length);
+  });
+  yield bytesSection(text);
+  yield singleItemRdbSection((out) => out.length(MODULE_TAG.end));
 }
 
 function writeSpan(out: RdbOutput, { bytes, start, end }: ByteSpan): void {

@@ -1,6 +1,6 @@
 /** OBJECT and its subcommands, which report how a value is stored. */
 import { wallMsFromStamp } from '@torc/base/record/dot';
-import { HASH, LIST, PAGED_STRING, SET, SORTED_SET, STRING } from '@torc/base/record/value-type';
+import { HASH, JSON_DOCUMENT, LIST, PAGED_STRING, SET, SORTED_SET, STRING } from '@torc/base/record/value-type';
 import { hashEncodingOf } from '@torc/collections/types/hash';
 import { setEncodingOf } from '@torc/collections/types/set';
 import type { Call } from '../call.ts';
@@ -70,7 +70,7 @@ export const object: ContainerCommandRow = {
 /** Without a leader the collection cannot be opened, and counts as large. */
 function collectionEncoding(call: Call): string {
   const { type } = call.view;
-  if (type === PAGED_STRING) return 'raw';
+  if (type === PAGED_STRING || type === JSON_DOCUMENT) return 'raw';
   const collection = call.keyspace.mayBeStale ? undefined : openCollectionOfAnyType(call, 2);
   if (type === HASH) return collection === undefined ? 'hashtable' : hashEncodingOf(collection);
   if (type === SET) return collection === undefined ? 'hashtable' : setEncodingOf(collection);

@@ -73,6 +73,7 @@ const GROUP_CATEGORIES: Record<CommandGroup, readonly AclCategory[]> = {
   geo: ['geo'],
   hash: ['hash'],
   hyperloglog: ['hyperloglog'],
+  json: ['json'],
   list: ['list'],
   pubsub: [],
   scripting: ['scripting'],
@@ -84,7 +85,7 @@ const GROUP_CATEGORIES: Record<CommandGroup, readonly AclCategory[]> = {
   transactions: ['transaction'],
 };
 
-const COLLECTION_GROUPS: readonly CommandGroup[] = ['geo', 'hash', 'list', 'set', 'sorted-set', 'stream'];
+const COLLECTION_GROUPS: readonly CommandGroup[] = ['geo', 'hash', 'json', 'list', 'set', 'sorted-set', 'stream'];
 
 /**
  * Builds commands from their declarations, with `group` as the default group. A command that needs a particular

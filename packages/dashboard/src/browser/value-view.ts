@@ -70,7 +70,7 @@ export function ValueView({ client, name, round, onLocate }: ValueViewProps): Vi
 function facts(db: number, { type, length, ttlMs, sizeBytes }: KeyContentsPage, ageMs: number): View {
   const ofValue: Figure[] = [
     ['Type', type],
-    [type === 'string' ? 'Bytes' : 'Elements', length.toLocaleString('en')],
+    [isText(type) ? 'Bytes' : 'Elements', length.toLocaleString('en')],
     ['Stored size', optionalSizeText(sizeBytes)],
     ['Expires', expiryText(ttlMs, ageMs)],
   ];
@@ -85,8 +85,12 @@ function indentedRows(rows: Rows): Rows | undefined {
 
 function content({ type, columns, length, cursor }: KeyContentsPage, rows: Rows): View {
   if (type === 'none') return emptyStateNote('The key no longer exists.');
-  if (type === 'string') return scrollableRegion('Value', htmlElement('pre', '', bidiIsolatedText(rows[0]?.[0] ?? '')));
+  if (isText(type)) return scrollableRegion('Value', htmlElement('pre', '', bidiIsolatedText(rows[0]?.[0] ?? '')));
   if (rows.length === 0 && cursor === null && length > 0) return emptyStateNote('There are no more elements.');
   const cells = columns.map((title, at) => ({ title, cell: (row: Rows[number]) => bidiIsolatedText(row[at] ?? '') }));
   return scrollableRegion('Value', table(cells, rows));
+}
+
+function isText(type: KeyContentsPage['type']): boolean {
+  return type === 'string' || type === 'ReJSON-RL';
 }

@@ -4,7 +4,7 @@ import type { Message } from './message.ts';
 
 /**
  * The letters of the setting, in the order in which Redis prints them. Each stands for the bit flag at its index, which
- * members exchange. `d` (modules) is accepted and has no events.
+ * members exchange. `d` (modules) has the events of JSON documents.
  */
 const LETTERS = 'g$lshzxetdnKEm';
 
@@ -85,6 +85,19 @@ const EVENTS = {
   'xgroup-setid': 't',
   xsetid: 't',
   xtrim: 't',
+  'json.arrappend': 'd',
+  'json.arrinsert': 'd',
+  'json.arrpop': 'd',
+  'json.arrtrim': 'd',
+  'json.clear': 'd',
+  'json.del': 'd',
+  'json.merge': 'd',
+  'json.mset': 'd',
+  'json.numincrby': 'd',
+  'json.nummultby': 'd',
+  'json.set': 'd',
+  'json.strappend': 'd',
+  'json.toggle': 'd',
   expired: 'x',
   evicted: 'e',
   keymiss: 'm',

@@ -17,6 +17,10 @@ export type RestartNeed =
   | { readonly kind: 'key-lock'; readonly lock: AwaitedLock }
   /** The command has met the lock or intent of a command across slots. */
   | { readonly kind: 'transaction'; readonly wait: () => Promise<WaitOutcome> }
+  /**
+   * The ring has not agreed on a format that the command would store. `wait` resolves to an error reply if it fails.
+   */
+  | { readonly kind: 'formats'; readonly wait: () => Promise<string | undefined> }
   /** A script or a pattern uses another slot, so the command must run across slots. */
   | { readonly kind: 'cross-slot' }
   /** A command across slots needs records that its transaction has not acquired. */

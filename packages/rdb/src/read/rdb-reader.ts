@@ -148,7 +148,7 @@ export class RdbReader {
           : { kind: 'library', code };
       }
       case OPCODE.moduleData:
-        return yield omitted(`global data of the module type ${yield* skipModuleValue(input)}`);
+        return yield omitted(`global data of the module type ${yield* skipModuleValue(input, yield* input.u64())}`);
       case OPCODE.frequency:
         yield* input.byte();
         return;

@@ -1,15 +1,14 @@
 /** Skips values that Torc cannot store: module data, and the types that are specific to one server. */
 import { CodecError } from '@torc/base/errors';
+import { MODULE_TAG } from '../format.ts';
 import type { RdbInput, ResumableParser } from './input.ts';
 
 const NAME_CHARACTERS = 'ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-_';
 
-const MODULE_TAG = { end: 0, signed: 1, unsigned: 2, float: 3, double: 4, string: 5 } as const;
 const ARRAY_TAG = { string: 0, integer: 1, double: 2, shortString: 3 } as const;
 
 /** Returns the name of the module's type. Its ID has nine characters of 6 bits, and a version of 10 bits. */
-export function* skipModuleValue(input: RdbInput): ResumableParser<string> {
-  const id = yield* input.u64();
+export function* skipModuleValue(input: RdbInput, id: bigint): ResumableParser<string> {
   yield* skipTaggedValues(input);
   return Array.from({ length: 9 }, (_, index) => NAME_CHARACTERS[Number((id >> BigInt(58 - 6 * index)) & 63n)]).join(
     '',

@@ -9,12 +9,14 @@ import {
   DRAGONFLY_VALUE_TYPE,
   KEYDB_VALUE_TYPE,
   LAST_SHARED_RDB_VERSION,
+  MODULE_TAG,
   RDB_VALUE_TYPE,
   type RdbFormat,
   REDIS_7_0_RDB_VERSION,
   REDIS_8_10_RDB_VERSION,
   VALKEY_VALUE_TYPE,
 } from '../format.ts';
+import { JSON_CBOR_MODULE_ID, JSON_TEXT_MODULE_ID } from '../json-document.ts';
 import type { CollectionParser } from './batch.ts';
 import {
   readDragonflySet,
@@ -134,11 +136,16 @@ export function* readValueAsEvents(
   templates: HashTemplates,
 ): Generator<KeyValueParseEvent | undefined, void, void> {
   if (typeNumber === RDB_VALUE_TYPE.string) return yield parseEventForStringValue(input, key, yield* input.string());
+  let valueType = valueTypesOf(format)[typeNumber];
   if (typeNumber === RDB_VALUE_TYPE.module) {
-    const detail = `a value of the module type ${yield* skipModuleValue(input)}`;
-    return yield { kind: 'skipped', key, reason: 'module', detail };
+    const id = yield* input.u64();
+    if (id !== JSON_TEXT_MODULE_ID && id !== JSON_CBOR_MODULE_ID) {
+      const name = yield* skipModuleValue(input, id);
+      const detail = `a value of the module type ${name}${name === 'ReJSON-RL' ? ` in encoding ${id & 1023n}` : ''}`;
+      return yield { kind: 'skipped', key, reason: 'module', detail };
+    }
+    valueType = ['json', () => readJsonDocument(input, id === JSON_CBOR_MODULE_ID)];
   }
-  const valueType = valueTypesOf(format)[typeNumber];
   if (valueType === undefined) {
     throw new CodecError(
       `the type ${typeNumber} is unknown in RDB version ${format.version}: the data is damaged, or too new for this release`,
@@ -157,6 +164,13 @@ export function* readValueAsEvents(
   for (const event of content(input, key, templates))
     if (event === undefined || input.excess === undefined) yield event;
   yield tooLarge(input, key) ?? { kind: 'end' };
+}
+
+function* readJsonDocument(input: RdbInput, isCbor: boolean): CollectionParser {
+  if ((yield* input.length()) !== MODULE_TAG.string) throw new CodecError('a JSON document is not a string');
+  const bytes = yield* input.string();
+  if ((yield* input.length()) !== MODULE_TAG.end) throw new CodecError('a JSON document has trailing data');
+  yield { kind: 'document', bytes, isCbor };
 }
 
 function valueTypesOf({ dialect, version }: RdbFormat): ValueTypes {

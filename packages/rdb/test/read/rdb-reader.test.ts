@@ -109,12 +109,12 @@ test('a non-RDB file is rejected, and a newer version only at a type or an opcod
 });
 
 test('module data is skipped and reported with its type name', () => {
-  const id = '81 45e25238df912c03';
+  const id = '81 45e25238df912c05';
   const data = `01 05  02 4100  03 00000000  04 0000000000000000  05 'text'  00`;
   const events = eventsOf(fileOf(`f7 ${id} 02 02 ${data}   07 'doc' ${id} ${data}   00 'next' 'v'`), 1);
   assert.deepEqual(describeSkippedData(events), [
     'omitted -: global data of the module type ReJSON-RL',
-    'skipped doc: a value of the module type ReJSON-RL',
+    'skipped doc: a value of the module type ReJSON-RL in encoding 5',
   ]);
   assert.deepEqual([...keyContentsOf(events).keys()], ['next']);
 });

@@ -25,6 +25,7 @@ export function eventsOf(file: Uint8Array, chunkBytes = file.length, options: Rd
 const text = (bytes: Uint8Array): string => latin1Text(bytes);
 
 const EMPTY: Readonly<Record<CollectionType, () => KeyTypeValueAndExpiry['value']>> = {
+  json: () => [],
   list: () => [],
   set: () => new Set(),
   zset: () => new Map(),

@@ -5,10 +5,20 @@
 import { latin1Text } from '@torc/base/bytes';
 import { isError } from '@torc/base/errors';
 import type { Sibling } from '@torc/base/record/record';
-import { HASH, LIST, PAGED_STRING, SET, SORTED_SET, STRING, TYPE_NAMES } from '@torc/base/record/value-type';
+import {
+  HASH,
+  JSON_DOCUMENT,
+  LIST,
+  PAGED_STRING,
+  SET,
+  SORTED_SET,
+  STRING,
+  TYPE_NAMES,
+} from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import type { Cursor } from '@torc/collections/tree/cursor';
 import { Hash } from '@torc/collections/types/hash';
+import { readDocumentText } from '@torc/collections/types/json-document';
 import { ELEMENTS_TREE_INDEX } from '@torc/collections/types/list';
 import { PagedString } from '@torc/collections/types/paged-string';
 import { SetCollection } from '@torc/collections/types/set';
@@ -29,7 +39,8 @@ export function keyLineOf({ key, version, collection }: KeyVersion, maxBytes: nu
   const { type = STRING, tombstone } = version;
   const name = jsonBytesOf(key.bytes.subarray(key.start, key.end));
   const expiresAtMs = tombstone === true ? 1 : version.expiresAtMs;
-  const head = asciiJsonOf({ db: key.bucket, key: name, type: TYPE_NAMES[type], expiresAtMs }).slice(0, -1);
+  const typeName = type === JSON_DOCUMENT ? 'json' : TYPE_NAMES[type];
+  const head = asciiJsonOf({ db: key.bucket, key: name, type: typeName, expiresAtMs }).slice(0, -1);
   const value = valueTextOf(version, collection, maxBytes);
   return value === undefined || value.length > maxBytes
     ? `${head},"incomplete":true}\n`
@@ -47,6 +58,10 @@ function valueTextOf(
   if (type === PAGED_STRING) {
     const string = new PagedString(collection);
     return string.length > maxBytes ? undefined : asciiJsonOf(jsonBytesOf(string.read(0, string.length)));
+  }
+  if (type === JSON_DOCUMENT) {
+    const text = readDocumentText(collection);
+    return text.length > maxBytes ? undefined : asciiJsonOf(jsonBytesOf(text));
   }
   const texts: string[] = [];
   let leftBytes = maxBytes;

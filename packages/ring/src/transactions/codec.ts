@@ -7,6 +7,7 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { latin1Text, writeLatin1 } from '@torc/base/bytes';
 import {
   HASH,
+  JSON_DOCUMENT,
   LIST,
   PAGED_STRING,
   SET,
@@ -175,7 +176,11 @@ const address = {
   number: u53,
 };
 const page = { ...address, content: optional(bytes) };
-const valueType = oneOf<ValueType>([STRING, HASH, LIST, SET, SORTED_SET, STREAM, PAGED_STRING], 'value type', 0);
+const valueType = oneOf<ValueType>(
+  [STRING, HASH, LIST, SET, SORTED_SET, STREAM, PAGED_STRING, JSON_DOCUMENT],
+  'value type',
+  0,
+);
 const keyWrite = { key: name, value: optional(struct<Value>({ type: valueType, expiresAtMs: timeMs, bytes })) };
 const refused = { code: name, text };
 const changes = struct<SlotChanges>({

@@ -39,6 +39,7 @@ import { keyHash } from './digest-list.ts';
 import {
   type BackupEntry,
   NO_BYTES,
+  entryKindOf,
   PAGED_COLLECTION_ENTRY_KIND,
   SIBLINGS_ENTRY_KIND,
   encodeSiblings,
@@ -109,7 +110,7 @@ export class BatchReader {
     if (keepsSiblings && siblingCount(recordBytes, recordStart) > 1) this.#addSiblings(walk);
     else if (winningSiblingIsLive(recordBytes, recordStart, this.#wallMs)) {
       const batch = this.#batch;
-      const kind = winningSiblingType(recordBytes, recordStart);
+      const kind = entryKindOf(winningSiblingType(recordBytes, recordStart));
       const valueStart = winningSiblingValueOffset(recordBytes, recordStart);
       const valueBytes = winningSiblingValueLength(recordBytes, recordStart);
       if (kind !== STRING && readCollectionId(recordBytes, valueStart) !== undefined) return false;
@@ -140,7 +141,7 @@ export class BatchReader {
     // The bytes of a cursor are not valid after a pause.
     const [key, value] = [Uint8Array.from(keyAt(heads)), Uint8Array.from(valueAt(heads))];
     const head = {
-      kind: winningSiblingType(recordBytes, recordStart),
+      kind: entryKindOf(winningSiblingType(recordBytes, recordStart)),
       number: winningSiblingExpiresAtMs(recordBytes, recordStart),
     };
     const [owner, version] = [ownerAt(heads), versionAt(heads)];

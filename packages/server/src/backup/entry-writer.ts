@@ -11,7 +11,7 @@
 import { ByteRange } from '@torc/base/byte-range';
 import { equalBytes } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
-import { type CollectionType, HASH, COLLECTION_PAGE_VALUE_TYPE, STRING } from '@torc/base/record/value-type';
+import { HASH, COLLECTION_PAGE_VALUE_TYPE, JSON_DOCUMENT, STRING } from '@torc/base/record/value-type';
 import type { Collection } from '@torc/collections/collection';
 import { verifyCollectionHeadRecord, verifyPage } from '@torc/collections/layout-check';
 import { DamagedCollectionError } from '@torc/collections/pages/damaged-collection-error';
@@ -27,9 +27,11 @@ import {
 } from '@torc/collections/pages/page-store';
 import type { Call } from '@torc/commands/call';
 import { CommandAborted } from '@torc/commands/errors';
+import { requireJsonFormat } from '@torc/commands/json/ring-formats';
 import { holdReplyUntilReadValueCommits } from '@torc/commands/key-access';
 import {
   type BackupEntry,
+  collectionTypeOf,
   PAGED_COLLECTION_ENTRY_KIND,
   readSiblings,
   SIBLINGS_ENTRY_KIND,
@@ -73,6 +75,7 @@ export class RestoredEntryWriter {
    * invalid order.
    */
   write(entries: readonly BackupEntry[]): number {
+    if (entries.some((entry) => collectionTypeOf(entry) === JSON_DOCUMENT)) requireJsonFormat(this.#call);
     for (const entry of entries) {
       this.#call.keyspace.requireSizes(entry.key.length, 0);
       if (entry.kind === PAGED_COLLECTION_ENTRY_KIND) this.#beginPages(entry);
@@ -133,15 +136,16 @@ export class RestoredEntryWriter {
     if (this.#keepsExistingKey(entry)) return identity && paged.store.detached?.(identity);
     if (isString) return this.#writeString(entry, kind === STRING ? [{ expiresAtMs, value }] : readSiblings(value));
     const head = ByteRange.of(identity === undefined ? value : copyHeadWithNewCollectionId(value, identity));
-    const shape = { type: kind as CollectionType, emptyHead: head, expiresAtMs };
+    const shape = { type: collectionTypeOf(entry), emptyHead: head, expiresAtMs };
     const collection = this.#call.keyspace.newCollection(db, key, 0, key.length, shape);
     // An edit that changes nothing makes the new collection the key's value.
     collection.head.splice(0, 0, 0);
     if (identity !== undefined && collection.hasDetached) paged?.store.detached?.(identity);
   }
 
-  #verifyHead({ kind, db, key, value }: BackupEntry): void {
-    const shape = { type: kind as CollectionType, emptyHead: ByteRange.of(value) };
+  #verifyHead(entry: BackupEntry): void {
+    const { db, key, value } = entry;
+    const shape = { type: collectionTypeOf(entry), emptyHead: ByteRange.of(value) };
     verifyCollectionHeadRecord(this.#call.keyspace.newCollection(db, key, 0, key.length, shape), shape.type);
   }
 

@@ -9,12 +9,19 @@
  */
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
-import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
+import {
+  COLLECTION_PAGE_VALUE_TYPE,
+  type CollectionType,
+  JSON_DOCUMENT,
+  type ValueType,
+} from '@torc/base/record/value-type';
 
 /** Begins a collection with pages. The kinds below it are the value types, including `COLLECTION_PAGE_VALUE_TYPE`. */
 export const PAGED_COLLECTION_ENTRY_KIND = 7;
 /** A string with several concurrent versions. */
 export const SIBLINGS_ENTRY_KIND = 8;
+/** The head of a JSON document, whose value type has the number of an older kind. */
+const JSON_ENTRY_KIND = 9;
 
 /**
  * A node restores a batch in one turn. These limits, which `docs/reference/limits.md` publishes, are well above the
@@ -40,6 +47,15 @@ export interface SiblingValue {
 }
 
 export const NO_BYTES: Uint8Array = new Uint8Array(0);
+
+export function entryKindOf(type: ValueType): number {
+  return type === JSON_DOCUMENT ? JSON_ENTRY_KIND : type;
+}
+
+/** The entry must be the head of a collection. */
+export function collectionTypeOf({ kind }: BackupEntry): CollectionType {
+  return kind === JSON_ENTRY_KIND ? JSON_DOCUMENT : (kind as CollectionType);
+}
 
 /** Whether an entry of this kind is the last one of its key. */
 export function isLastBackupEntryOfKey(kind: number): boolean {
@@ -71,7 +87,7 @@ export function writeEntryHeader(
 /** The result refers to the reader's bytes. Throws a `CodecError`. */
 export function readEntry(reader: ByteReader): BackupEntry {
   const kind = reader.u8();
-  reader.require(kind <= SIBLINGS_ENTRY_KIND, 'unknown kind of entry');
+  reader.require(kind <= JSON_ENTRY_KIND, 'unknown kind of entry');
   const db = reader.u8();
   const number = reader.varint();
   const keyBytes = reader.varint();

@@ -93,7 +93,7 @@ test('rules for unsupported commands are listed as ineffective, and unknown comm
     strict,
   );
   assert.deepEqual(rulesNamingUnknownCommands(user, catalog), ['+pfdebug', '-script|debug', '-latency|graph']);
-  assert.throws(() => applyRules(NEW_USER_DEFAULTS, ['+json.get'], strict), /Unknown command/);
-  const fromFile = applyRules(NEW_USER_DEFAULTS, ['+json.get', '+@json'], lenient);
-  assert.deepEqual(rulesNamingUnknownCommands(fromFile, catalog), ['+json.get', '+@json']);
+  assert.throws(() => applyRules(NEW_USER_DEFAULTS, ['+bf.add'], strict), /Unknown command/);
+  const fromFile = applyRules(NEW_USER_DEFAULTS, ['+bf.add', '+@bloom'], lenient);
+  assert.deepEqual(rulesNamingUnknownCommands(fromFile, catalog), ['+bf.add', '+@bloom']);
 });

@@ -33,11 +33,11 @@ describe('the error for an unknown command', () => {
   });
 
   test("adds advice for the commands of Redis's modules, after the text that clients match", () => {
-    for (const name of ['JSON.SET', 'ft._list', 'Bf.Add', 'TS.ADD'])
+    for (const name of ['ft._list', 'Bf.Add', 'TS.ADD'])
       assert.ok(
-        told(name, 'k').startsWith(`ERR unknown command '${name}', with args beginning with: 'k'; Torc has no modules`),
+        told(name, 'k').startsWith(`ERR unknown command '${name}', with args beginning with: 'k'; Torc has no `),
       );
-    for (const name of ['json', 'jsonx.set', '.']) assert.doesNotMatch(told(name), /;/);
+    for (const name of ['bf', 'bfx.add', '.']) assert.doesNotMatch(told(name), /;/);
   });
 
   test('adds advice for an unsupported subcommand, but not for an unknown one', () => {

@@ -37,6 +37,8 @@ export function commandsForEveryType(size: number): CommandArguments[] {
     ['RENAME', '{set}old', '{set}new'],
     ['ZADD', 'zset', ...arrayOf(size, (index) => [String(index / 4), padded(index)]).flat()],
     ['PEXPIREAT', 'zset', FAR_MS],
+    ['JSON.SET', 'json:small', '$', '{"a":1.0}'],
+    ['JSON.SET', 'json', '$', JSON.stringify(arrayOf(size, padded))],
     ...arrayOf(size / 4, (index) => ['XADD', 'stream', `${index + 1}-0`, 'field', padded(index)]),
     ['XGROUP', 'CREATE', 'stream', 'group', '0'],
     ['XREADGROUP', 'GROUP', 'group', 'consumer', 'COUNT', '3', 'STREAMS', 'stream', '>'],
@@ -78,6 +80,7 @@ function readsOf(type: string, key: Buffer): CommandArguments[] {
     list: [['LRANGE', key, '0', '-1']],
     set: [['SMEMBERS', key]],
     zset: [['ZRANGE', key, '0', '-1', 'WITHSCORES']],
+    'ReJSON-RL': [['JSON.GET', key]],
     stream: [
       ['XRANGE', key, '-', '+'],
       ['XINFO', 'GROUPS', key],

@@ -204,6 +204,32 @@ const groups: Suite = {
   cases: ['XINFO GROUPS big', 'XINFO CONSUMERS big g1', 'XPENDING big g1', 'XDELEX copy DELREF IDS 1 1-0'],
 };
 
+const documents: Suite = {
+  data: [
+    'JSON.SET big $ {"n":[],"s":[],"b":[],"o":[]}',
+    'JSON.ARRAPPEND big .n [#]',
+    'JSON.ARRAPPEND big .s ["s#"]',
+    'JSON.ARRAPPEND big .b [true]',
+    'JSON.ARRAPPEND big .o [{"f":#}]',
+  ],
+  cases: [
+    ...replying('$n', 'JSON.ARRLEN big .n', 'JSON.DEL copy $.n[*]', 'JSON.FORGET copy $..f', 'JSON.CLEAR copy $.o[*]'),
+    ...replying('OK', 'JSON.SET copy $.n[*] 0', 'JSON.MERGE copy $.o[*] {"g":1}', 'JSON.MSET [d# $ 1]'),
+    ...['GET', 'RESP', 'TYPE', 'OBJKEYS', 'OBJLEN', 'DEBUG MEMORY'].map((name) => `JSON.${name} big $.o[*]`),
+    'JSON.GET big SPACE _ $..[?(@.f>0)] $.s',
+    'JSON.MGET [d#] $',
+    'JSON.STRLEN big $.s[*]',
+    'JSON.ARRINDEX big .n 0',
+    ...['NUMINCRBY', 'NUMMULTBY'].map((name) => `JSON.${name} copy $.n[*] 2`),
+    'JSON.TOGGLE copy $.b[*]',
+    'JSON.STRAPPEND copy $.s[*] "x"',
+    'JSON.ARRAPPEND copy .n [#]',
+    'JSON.ARRINSERT copy .n $half [#]',
+    'JSON.ARRPOP copy .n',
+    'JSON.ARRTRIM copy .n 1 -2',
+  ],
+};
+
 export const SUITES: Readonly<Record<string, Suite>> = {
   strings,
   hashes,
@@ -213,6 +239,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   geo,
   streams,
   groups,
+  documents,
 };
 
 const names = (text: string): string[] => text.trim().split(/\s+/);

@@ -8,6 +8,7 @@
 import { Cursor } from '@torc/collections/tree/cursor';
 import { Call } from '@torc/commands/call';
 import { YieldPacer } from '@torc/commands/slicing/yield-pacer';
+import { JsonText } from '@torc/json/text';
 import { Keyspace } from '@torc/node/store/keyspace';
 import { WriteSet } from '@torc/node/store/write-set';
 import type { SimClock } from '@torc/sim/clock';
@@ -24,6 +25,8 @@ const COUNTED: readonly (readonly [prototype: object, methods: readonly string[]
   // Each record that a walk or a listing of keys passes.
   [EngineKey.prototype, ['pointAtEncoded']],
   [ReplyBuffer.prototype, ['null', 'nullArray', 'integer', 'bulk', 'byteString']],
+  // Each value that a scan of a JSON document passes.
+  [JsonText.prototype, ['spend']],
   [Call.prototype, ['isWord']],
   // The only trace of work that touches no structure, such as the hashing of PFADD.
   [YieldPacer.prototype, ['shouldYield']],

@@ -4,6 +4,7 @@ import type { NodeStats, TorcNode } from '@torc/node/node';
 import { REDIS_VERSION } from '../../scripting/lua/redis-library.ts';
 import type { AdminRingAccess } from '../admin-ring.ts';
 import type { AdminCall, AdminCommandServices } from '../admin-server.ts';
+import { BUILT_IN_MODULES } from '../built-in-modules.ts';
 import { withTlsPortsIfClientUsesTls } from '../cluster/client-addresses.ts';
 import { clusterInfoFields } from '../cluster/cluster-view.ts';
 import { sentinelInfo, sentinelView } from '../sentinel/sentinel-view.ts';
@@ -14,7 +15,8 @@ export interface InfoSection {
   readonly title: string;
   /** Whether INFO omits this section by default. It is then shown only when requested by name or with `INFO all`. */
   readonly isExtra?: boolean;
-  readonly fields: Readonly<Record<string, string | number>>;
+  /** A list has a line for each of its items. */
+  readonly fields: Readonly<Record<string, string | number | readonly string[]>>;
 }
 
 /** The sections that the Sentinel port shares with the client port. */
@@ -78,7 +80,7 @@ function nodeSections(
     { title: 'Stats', fields: statsFields(info) },
     { title: 'Replication', fields: replicationFields(host && withTlsPortsIfClientUsesTls(call, host)) },
     { title: 'CPU', fields: cpuFields(info) },
-    { title: 'Modules', fields: {} },
+    { title: 'Modules', fields: { module: BUILT_IN_MODULES.map(({ name, ver }) => `name=${name},ver=${ver}`) } },
     { title: 'Commandstats', isExtra: true, fields: commandStats(info) },
     { title: 'Latencystats', isExtra: true, fields: latencyStats(info) },
     { title: 'Errorstats', fields: errorStats(info) },

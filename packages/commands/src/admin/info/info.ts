@@ -22,7 +22,9 @@ function* replyWithSections(call: AdminCall): TimeSlicedSteps {
   const asked = namesOf(call);
   const sections = infoSections(call, yield* countKeysByDatabase(call)).filter((one) => isAsked(asked, one));
   const texts = sections.map(({ title, fields }) => {
-    const lines = Object.entries(fields).map(([name, value]) => `${name}:${value}\r\n`);
+    const lines = Object.entries(fields).flatMap(([name, values]) =>
+      [values].flat().map((one) => `${name}:${one}\r\n`),
+    );
     return `# ${title}\r\n${lines.join('')}`;
   });
   call.reply.verbatim(texts.join('\r\n'));

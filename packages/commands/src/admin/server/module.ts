@@ -1,5 +1,6 @@
 /** MODULE: supports only LIST, which tools use to detect server features. */
 import type { AdminContainerCommand } from '../admin-server.ts';
+import { BUILT_IN_MODULES } from '../built-in-modules.ts';
 
 export const moduleCommand: AdminContainerCommand = {
   name: 'module',
@@ -10,9 +11,9 @@ export const moduleCommand: AdminContainerCommand = {
     list: {
       flags: ['admin', 'noscript'],
       tips: ['nondeterministic_output_order'],
-      summary: 'Returns an empty list: Torc loads no modules.',
+      summary: 'Lists the modules of Redis whose commands Torc has built in.',
       complexity: 'O(N)',
-      run: ({ reply }) => reply.array(0),
+      run: ({ reply }) => reply.value(BUILT_IN_MODULES.map((module) => ({ ...module, path: '', args: [] }))),
     },
   },
 };

@@ -11,7 +11,7 @@ const DEFAULT_COUNT = 100;
 const MAX_COUNT = 10_000;
 
 export const TYPE_PARAMETER: z.ZodType<string> = z
-  .enum(['string', 'hash', 'list', 'set', 'zset', 'stream'])
+  .enum(['string', 'hash', 'list', 'set', 'zset', 'stream', 'ReJSON-RL'])
   .meta({ description: 'Lists only keys of this type.', example: 'string' });
 
 const QUERY = z.strictObject({

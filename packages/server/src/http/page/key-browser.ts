@@ -38,6 +38,7 @@ const READERS: Readonly<Record<string, TypeReader>> = {
   list: { lengthCommand: 'LLEN', columns: ['Index', 'Element'], read: byRank('LRANGE') },
   zset: { lengthCommand: 'ZCARD', columns: ['Rank', 'Member', 'Score'], read: byRank('ZRANGE', 'WITHSCORES') },
   stream: { lengthCommand: 'XLEN', columns: ['ID', 'Fields'], read: readStream },
+  'ReJSON-RL': { lengthCommand: 'JSON.DEBUG MEMORY', columns: [], read: readDocument },
 };
 
 export async function scanPageOfKeys(
@@ -120,7 +121,7 @@ export async function readPageOfKeyValue(
   if (reader === undefined || facts.ttlMs === MISSING_TTL) {
     return { ...facts, type: 'none', length: 0, columns: [], rows: [], cursor: null };
   }
-  const length = Number(await run(reader.lengthCommand, key));
+  const length = Number(await run(...reader.lengthCommand.split(' '), key));
   // A cursor names its type, because the key may have been replaced since the previous page.
   const position = cursor?.startsWith(`${type} `) === true ? cursor.slice(type.length + 1) : null;
   const { rows, cursor: next } = await reader.read(run, key, position, length);
@@ -158,6 +159,12 @@ async function factsOf(
 async function readString(run: Run, key: Uint8Array, _: string | null, length: number): Promise<Rows> {
   const head = (await run('GETRANGE', key, '0', String(STRING_BYTES - 1))) as Uint8Array;
   return { rows: [[shortened(head, length, printableValue)]], cursor: null };
+}
+
+async function readDocument(run: Run, key: Uint8Array): Promise<Rows> {
+  const text = (await run('JSON.GET', key)) as Uint8Array | null;
+  const rows = text === null ? [] : [[shortened(text.subarray(0, STRING_BYTES), text.length, printableValue)]];
+  return { rows, cursor: null };
 }
 
 function byCursor(command: string, width: number): TypeReader['read'] {

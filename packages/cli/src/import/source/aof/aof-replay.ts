@@ -13,6 +13,7 @@ import { hasRdbMagic, RdbReader } from '@torc/rdb/read/rdb-reader';
 import { ErrorReply } from '@torc/wire/resp/reply';
 import { countWithNounText } from '../../../table.ts';
 import { CollectionCommands } from '../../collection-commands.ts';
+import { withCanonicalText } from '../../documents.ts';
 import { ImportError } from '../../import-error.ts';
 import { functionLibraryLabel } from '../../import-text.ts';
 import { upperCaseArgument } from '../../reply-fields.ts';
@@ -168,6 +169,13 @@ export class AofReplay {
       case 'end':
         if (open?.key.expiresAtMs === undefined) return;
         return this.#run(open.key.db, ['PEXPIREAT', open.key.name, String(open.key.expiresAtMs)]);
+      case 'document': {
+        if (open === undefined) return;
+        const { db, name } = open.key;
+        const document = withCanonicalText(event);
+        if (typeof document !== 'string') return this.#run(db, ['JSON.SET', name, '$', document.bytes]);
+        return this.#load({ kind: 'skipped', key: open.key, reason: 'unreadable', detail: document });
+      }
       default: {
         const list = new CommandList();
         open?.content.write(list, event);

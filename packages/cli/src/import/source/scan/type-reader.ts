@@ -122,6 +122,14 @@ class KeyReader {
     if (type === 'string') {
       const value = await this.#ask('GET', name);
       if (value !== null) yield { kind: 'string', key, value: value as Uint8Array };
+    } else if (type === 'ReJSON-RL') {
+      const bytes = (await this.#ask('JSON.GET', name)) as Uint8Array | null;
+      if (bytes === null) return;
+      yield* [
+        { kind: 'begin', key, type: 'json' },
+        { kind: 'document', bytes, isCbor: false },
+        { kind: 'end' },
+      ] as const;
     } else if (type === 'list' || type === 'set' || type === 'zset' || type === 'hash' || type === 'stream') {
       yield { kind: 'begin', key, type };
       yield* type === 'list' ? this.#list() : type === 'stream' ? this.#stream() : this.#scanned(type);

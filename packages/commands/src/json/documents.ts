@@ -1,0 +1,87 @@
+/** What all JSON commands share: their arguments, their errors, and reading and storing a document's text. */
+import type { Collection } from '@torc/collections/collection';
+import {
+  EMPTY_JSON_DOCUMENT_TEMPLATE,
+  readDocumentText,
+  writeDocumentText,
+} from '@torc/collections/types/json-document';
+import { JsonError, JsonLimitError } from '@torc/json/limits';
+import { type Minified, minify } from '@torc/json/minify';
+import { type Path, parsePath } from '@torc/json/path';
+import { JsonText, type Kind } from '@torc/json/text';
+import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
+import { SYNTAX_ERROR } from '../args.ts';
+import type { Call } from '../call.ts';
+import { argBytes, lookUpCollection, notifyCollectionChange } from '../collection-access.ts';
+import { abortCommand, CommandAborted, TorcLimitError } from '../errors.ts';
+import { type TimeSlicedSteps, timeSlicedCommandHandler } from '../slicing/sliced.ts';
+import type { CommandTableRow } from '../table/row.ts';
+
+export const NO_SUCH_KEY = "ERR could not perform this operation on a key that doesn't exist";
+
+/** The kind of value that a command works on. `number` includes integers. */
+export type WantedKind = Exclude<Kind, 'integer' | 'null'>;
+
+const LEGACY_ROOT: Path = { isLegacy: true, steps: [] };
+
+/** Like `timeSlicedCommandHandler`, and turns a `JsonError` into an error reply. */
+export function jsonCommandHandler(steps: (call: Call) => TimeSlicedSteps): Pick<CommandTableRow, 'run'> {
+  return timeSlicedCommandHandler((call) => abortingOnJsonError(steps(call)));
+}
+
+export function* abortingOnJsonError<Result>(steps: TimeSlicedSteps<Result>): TimeSlicedSteps<Result> {
+  try {
+    return yield* steps;
+  } catch (error) {
+    if (!(error instanceof JsonError)) throw error;
+    throw new (error instanceof JsonLimitError ? TorcLimitError : CommandAborted)(`ERR ${error.message}`);
+  }
+}
+
+/** An omitted path is the root. */
+export function pathArg(call: Call, arg: number): Path {
+  return arg < call.args.count ? parsePath(argBytes(call, arg).view()) : LEGACY_ROOT;
+}
+
+export function valueArg(call: Call, arg: number): TimeSlicedSteps<Minified> {
+  return minify(argBytes(call, arg).view());
+}
+
+/** Aborts if the argument is an option of Redis that Torc lacks. */
+export function rejectUnsupportedOption(call: Call, arg: number): void {
+  const option = ['format', 'fpha'].find((word) => call.isWord(arg, word));
+  if (option !== undefined) throw new TorcLimitError(`ERR the option ${option.toUpperCase()} is not supported`);
+}
+
+/** Aborts if the call has more than `count` arguments, including its name. */
+export function rejectArgsFrom(call: Call, count: number): void {
+  if (call.args.count <= count) return;
+  rejectUnsupportedOption(call, count);
+  abortCommand(SYNTAX_ERROR);
+}
+
+export function hasKind(kind: Kind, wanted: WantedKind): boolean {
+  return kind === wanted || (kind === 'integer' && wanted === 'number');
+}
+
+/** The error for a legacy path that selects no value of the wanted kind. Clients look for "does not exist". */
+export function noSuchPath(call: Call, arg: number, wanted?: WantedKind): string {
+  const kind = wanted === undefined ? '' : `, or is not ${/^[ao]/.test(wanted) ? 'an' : 'a'} ${wanted}`;
+  return `ERR Path '${arg < call.args.count ? call.text(arg) : '.'}' does not exist${kind}`;
+}
+
+export function textOf(document: Collection): JsonText {
+  return new JsonText(readDocumentText(document));
+}
+
+export function lookUpText(call: Call, arg: number): JsonText | undefined {
+  const document = lookUpCollection(call, arg, EMPTY_JSON_DOCUMENT_TEMPLATE);
+  return document && textOf(document);
+}
+
+/** Replaces the text of the document in argument `arg`. Spans of the old text are invalid afterwards. */
+export function storeText(call: Call, arg: number, document: Collection, text: Uint8Array, event: KeyEvent): void {
+  call.keyspace.requireSizes(0, text.length);
+  writeDocumentText(document, text);
+  notifyCollectionChange(call, event, arg, document);
+}
