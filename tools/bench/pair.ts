@@ -54,20 +54,20 @@ export async function measureWithCpuTime(
   return { opsPerSec, cpuUs: ((totalCpuMs(cluster.servers) - beganCpuMs) * 1000) / operations };
 }
 
-export async function runAlternatingRounds(
-  pair: TorcAndRedis,
+export async function runAlternatingRounds<Servers extends Partial<TorcAndRedis>>(
+  pair: Servers,
   rounds: number,
   measure: (cluster: Cluster) => Promise<Measurement>,
-): Promise<TorcAndRedis<Measurement[]>> {
-  const measured: TorcAndRedis<Measurement[]> = { torc: [], redis: [], ...(pair.kvrocks && { kvrocks: [] }) };
+): Promise<{ [Name in keyof Servers]: Measurement[] }> {
+  const measured: { -readonly [Name in keyof TorcAndRedis]?: Measurement[] } = {};
   const names = ['kvrocks', 'torc', 'redis'] as const;
   for (let round = 0; round < rounds; round += 1) {
     for (const name of round % 2 === 0 ? names : names.toReversed()) {
       const cluster = pair[name];
-      if (cluster !== undefined) measured[name]?.push(await measure(cluster));
+      if (cluster !== undefined) (measured[name] ??= []).push(await measure(cluster));
     }
   }
-  return measured;
+  return measured as { [Name in keyof Servers]: Measurement[] };
 }
 
 export function summaryOf(measured: TorcAndRedis<readonly Measurement[]>): string {

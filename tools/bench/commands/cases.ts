@@ -19,6 +19,8 @@ export interface Suite {
   readonly hasOwnDatabase?: boolean;
   /** By word, the command whose reply the word stands for. */
   readonly captures?: Readonly<Record<string, string>>;
+  /** Whether Redis has the commands only with a module. Without it, Redis is left out of the comparison. */
+  readonly needsModule?: boolean;
   readonly cases: readonly (Case | string)[];
 }
 
@@ -263,6 +265,32 @@ const streams: Suite = {
   ],
 };
 
+const NEW_DOCUMENT = 'JSON.SET t:~ $ "[]" ; JSON.ARRAPPEND t:~ $ [%]';
+
+const documents: Suite = {
+  name: 'json',
+  needsModule: true,
+  data: ['JSON.SET j:# $ $document'],
+  cases: [
+    'JSON.SET j:# $ $document',
+    'JSON.SET j:# $.count 7',
+    'JSON.MSET [m:#:% $ 1]',
+    'JSON.MERGE j:# $.count 7',
+    ...each('JSON.GET JSON.RESP JSON.OBJKEYS JSON.OBJLEN', 'j:#'),
+    ...each('JSON.GET JSON.TYPE JSON.MGET', 'j:# $.count'),
+    'JSON.GET j:# "$.items[?(@.id==3)].name"',
+    'JSON.DEBUG MEMORY j:#',
+    ...each('JSON.NUMINCRBY JSON.NUMMULTBY', 'j:# $.count 1'),
+    'JSON.TOGGLE j:# $.isOpen',
+    'JSON.STRLEN j:# $.title',
+    'JSON.ARRLEN j:# $.items',
+    'JSON.ARRINDEX j:# $.items 0',
+    ...after('JSON.SET t:~ $ $text', 'JSON.STRAPPEND t:~ $ $text'),
+    ...after(NEW_DOCUMENT, 'JSON.ARRAPPEND t:~ $ 1', 'JSON.ARRINSERT t:~ $ 0 1', 'JSON.ARRTRIM t:~ $ 1 -1'),
+    ...after(NEW_DOCUMENT, ...each('JSON.ARRPOP JSON.CLEAR JSON.DEL JSON.FORGET', 't:~ $')),
+  ],
+};
+
 const COUNT = "local n for i = 1, ARGV[1] do n = redis.call('HINCRBY', KEYS[1], 'f' .. i % 8, 1) end return n";
 const READ = "local t = {} for i = 1, ARGV[1] do t[i] = redis.call('HGET', KEYS[1], 'f' .. i % 8) end return t";
 const SUM = 'local s = 0 for i = 1, 10 * ARGV[1] do s = s + i % 7 end return s';
@@ -306,6 +334,7 @@ export const SUITES: readonly Suite[] = [
   sortedSets,
   places,
   streams,
+  documents,
   scripts,
 ];
 

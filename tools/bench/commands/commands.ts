@@ -23,8 +23,8 @@ interface Row {
   readonly name: string;
   readonly opsPerSec: number;
   /** Torc's rate over that of each other server that has the command. */
-  readonly ratios: Readonly<{ redis: number; kvrocks?: number }>;
-  readonly cpuUs: Readonly<Record<'torc' | 'redis', number>>;
+  readonly ratios: Readonly<{ redis?: number; kvrocks?: number }>;
+  readonly cpuUs: Readonly<{ torc: number; redis?: number }>;
 }
 
 export async function benchCommands(options: CommandsBenchOptions): Promise<void> {
@@ -44,10 +44,10 @@ export async function benchCommands(options: CommandsBenchOptions): Promise<void
   const rows: Row[] = [];
   for (const workload of workloads) {
     const row = await compare(pair, workload, options);
-    console.error(`${rows.push(row)} of ${workloads.length}: ${ratioText(row.ratios.redis)} ${row.name}`);
+    console.error(`${rows.push(row)} of ${workloads.length}: ${ratioTextOrDash(row.ratios.redis)} ${row.name}`);
   }
   await stopPair(pair);
-  rows.sort((a, b) => a.ratios.redis - b.ratios.redis);
+  rows.sort((a, b) => (a.ratios.redis ?? Number.MAX_VALUE) - (b.ratios.redis ?? Number.MAX_VALUE));
   console.log(`A standalone node beside ${redis}, with a pipeline of ${options.pipeline}\n${reportOf(rows)}`);
   writeResult(options.jsonFile, { bench: 'commands', redis, pipeline: options.pipeline, rows });
 }
@@ -72,10 +72,12 @@ async function compare(all: TorcAndRedis, workload: Workload, options: CommandsB
       for (let trial = 0; trial < TRIALS; trial += 1) await load.measure(options.seconds);
       loads.set(cluster, load);
     } catch (error) {
-      if (!(error instanceof ErrorReplyReceived) || cluster !== all.kvrocks) throw new Error(name, { cause: error });
+      const mayLackCommand = cluster === all.kvrocks || (cluster === all.redis && workload.suite.needsModule === true);
+      if (!(error instanceof ErrorReplyReceived) || !mayLackCommand) throw new Error(name, { cause: error });
     }
   }
-  const pair = all.kvrocks !== undefined && loads.has(all.kvrocks) ? all : { torc: all.torc, redis: all.redis };
+  const able = Object.entries(all).filter(([, cluster]) => loads.has(cluster));
+  const pair = Object.fromEntries(able) as Partial<TorcAndRedis> & Pick<TorcAndRedis, 'torc'>;
   const { torc, redis, kvrocks } = await runAlternatingRounds(pair, options.rounds, (cluster) =>
     (loads.get(cluster) as CaseLoad).measure(options.seconds),
   );
@@ -85,8 +87,8 @@ async function compare(all: TorcAndRedis, workload: Workload, options: CommandsB
   return {
     name,
     opsPerSec: minMedianMaxOf(rates(torc)).median,
-    ratios: { redis: ratio(redis), ...(kvrocks && { kvrocks: ratio(kvrocks) }) },
-    cpuUs: { torc: cpuUs(torc), redis: cpuUs(redis) },
+    ratios: { ...(redis && { redis: ratio(redis) }), ...(kvrocks && { kvrocks: ratio(kvrocks) }) },
+    cpuUs: { torc: cpuUs(torc), ...(redis && { redis: cpuUs(redis) }) },
   };
 }
 
@@ -96,9 +98,9 @@ function reportOf(rows: readonly Row[]): string {
     rows.map(({ name, opsPerSec, ratios, cpuUs }) => [
       name,
       Math.round(opsPerSec).toLocaleString('en-US'),
-      ratioText(ratios.redis),
-      ratios.kvrocks === undefined ? '-' : ratioText(ratios.kvrocks),
-      `${cpuUs.torc.toFixed(1)}; ${cpuUs.redis.toFixed(1)}`,
+      ratioTextOrDash(ratios.redis),
+      ratioTextOrDash(ratios.kvrocks),
+      `${cpuUs.torc.toFixed(1)}; ${cpuUs.redis?.toFixed(1) ?? '-'}`,
     ]),
   );
   const summaries = (['redis', 'kvrocks'] as const).flatMap((other) => {
@@ -109,4 +111,8 @@ function reportOf(rows: readonly Row[]): string {
     return `${ratios.length} cases over ${other}: geometric mean ${ratioText(mean)}, from ${ratioText(min)} to ${ratioText(max)}`;
   });
   return table + summaries.join('\n');
+}
+
+function ratioTextOrDash(ratio: number | undefined): string {
+  return ratio === undefined ? '-' : ratioText(ratio);
 }

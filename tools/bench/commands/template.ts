@@ -60,7 +60,7 @@ export function encodeRequest(template: string, size: Size, request: number, cap
   return Buffer.concat(commands.map((words) => encodeCommandAsResp(words)));
 }
 
-function variablesOf({ batch, valueBytes }: Size): Readonly<Record<string, (item: number) => string>> {
+function variablesOf({ batch, elements, valueBytes }: Size): Readonly<Record<string, (item: number) => string>> {
   return {
     $n: () => String(batch),
     /** The index of a batch's last element. */
@@ -70,6 +70,13 @@ function variablesOf({ batch, valueBytes }: Size): Readonly<Record<string, (item
     $value: () => 'v'.repeat(valueBytes),
     /** A string whose length grows like that of a batch. */
     $word: () => 'abcd'.repeat(batch / 4),
+    /** A JSON string of the length of a value. */
+    $text: () => `"${'v'.repeat(valueBytes)}"`,
+    /** A JSON object with an item for each element, whose scalars follow the items. */
+    $document: () => {
+      const items = Array.from({ length: elements }, (_, id) => ({ id, name: `item${id}` }));
+      return JSON.stringify({ items, title: 'order', count: 1, isOpen: true });
+    },
     /** The longitude and latitude of a point on a grid of about 1 km. */
     $point: (item) => `${10 + (item % 100) / 100} ${50 + Math.floor(item / 100) / 100}`,
   };
