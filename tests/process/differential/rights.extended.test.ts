@@ -18,6 +18,7 @@ import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-
 import { formatReplyAsOneLine } from '@torc/testkit/clients/reply-tree';
 import { isTorcOnly } from './rules.ts';
 
+const SHARED_CATEGORIES = CATEGORIES.filter((name) => name !== 'json');
 const ROWS = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).filter(({ name }) => !isTorcOnly(name));
 
 /** One call of each command, with the minimum number of arguments. */
@@ -86,7 +87,7 @@ describe('ACL decisions match redis-server', {
 
   test('granting or revoking each category has the same effect on every command', async (context) => {
     let allowed = 0;
-    for (const category of CATEGORIES) {
+    for (const category of SHARED_CATEGORIES) {
       for (const rules of [
         ['~*', '&*', `+@${category}`],
         ['~*', '&*', '+@all', `-@${category}`],
@@ -96,9 +97,9 @@ describe('ACL decisions match redis-server', {
       }
     }
     context.diagnostic(
-      `${CATEGORIES.length * 2 * ROWS.length} verdicts on ${ROWS.length} commands, ${allowed} of them allowed`,
+      `${SHARED_CATEGORIES.length * 2 * ROWS.length} verdicts on ${ROWS.length} commands, ${allowed} of them allowed`,
     );
-    assert.ok(allowed > CATEGORIES.length * ROWS.length);
+    assert.ok(allowed > SHARED_CATEGORIES.length * ROWS.length);
   });
 
   test('read and write key patterns have the same effect on every command with keys', async () => {

@@ -243,9 +243,9 @@ describe('the routes of the live page', { timeout: 300_000 }, () => {
 
   test('unknown commands and subcommands are named, without their arguments', async () => {
     using feed = await DashboardFeedClient.open(url);
-    for (const line of ['bf.add key', 'pa55word', 'CLIENT NOSUCH x']) await client.command(...line.split(' '));
+    for (const line of ['ts.add key', 'pa55word', 'CLIENT NOSUCH x']) await client.command(...line.split(' '));
     const { unknownCommands } = await feed.next('the last', (one) => one.unknownCommands?.[0] === 'CLIENT NOSUCH');
-    assert.deepEqual(unknownCommands, ['CLIENT NOSUCH', 'BF.ADD']);
+    assert.deepEqual(unknownCommands, ['CLIENT NOSUCH', 'TS.ADD']);
   });
 
   test("the page's own reads, and the probes of client libraries, are not shown as activity", async () => {

@@ -17,6 +17,8 @@ import { arityFits } from '@torc/commands/dispatch';
 import { Session } from '@torc/commands/session';
 import { keyArguments } from '@torc/commands/table/keys';
 import { KEYS, randomCommand } from '../../support/differential/arguments.ts';
+import { argumentsOf } from '../../support/transcripts/cli-text.ts';
+import { EXAMPLES } from '../../process/commands/command-examples.ts';
 import { keysOf } from '../../process/differential/collections/argument-generator.ts';
 import type { Suite, CommandWords } from '../../process/differential/collections/suite.ts';
 import { randomSuiteCommand } from '../../process/differential/collections/suite-command.ts';
@@ -39,7 +41,8 @@ const COLLECTION_ANSWERS = 6;
 const RESTS_ON_NOTHING: ReadonlySet<string> = new Set('watch torc.explain object|freq'.split(' '));
 
 /** Errors that reveal stored data, and so must wait like any other reply. */
-const DATA_ERROR = /^-(WRONGTYPE|NOGROUP|BUSYGROUP|BUSYKEY|ERR no such key|ERR index out of range)/;
+const DATA_ERROR =
+  /^-(WRONGTYPE|NOGROUP|BUSYGROUP|BUSYKEY|ERR no such key|ERR index out of range|ERR could not perform)/;
 
 /** Some elements that generated commands name, and enough long ones to need pages. */
 const ELEMENTS = Array.from({ length: 24 }, (_, at) => (at < 12 ? `e${at}` : String(at).padEnd(400, 'x')));
@@ -84,7 +87,9 @@ const GENERIC_ROWS = rowsOf(GENERIC_SUITE).filter(({ group }) => group !== 'stri
 
 for (const row of ROWS) {
   const suite = suiteOf(row.name);
-  if (suite === undefined && row.keys[0] > 0)
+  if (row.group === 'json')
+    test(`${row.name} replies only after a write to its document is synced to disk`, () => checkOnDocuments(row));
+  else if (suite === undefined && row.keys[0] > 0)
     test(`${row.name} replies only after a write to its string is synced to disk`, () => checkOnStrings(row));
   if (suite !== undefined || GENERIC_ROWS.includes(row))
     test(`${row.name} replies only after a write to its collection is synced to disk`, () =>
@@ -140,6 +145,21 @@ async function checkOnCollections(row: Command, suite: Suite): Promise<void> {
     assertWaits(world, row, args, `${about} on deleted keys`);
   }
   assert.equal(answered, COLLECTION_ANSWERS, `too few of ${MAX_TRIES} calls succeeded on a key of the right type`);
+}
+
+/** Generated calls would hardly ever have a valid path and value, so this runs the command's documented example. */
+async function checkOnDocuments(row: Command): Promise<void> {
+  const world = await RespWorld.open();
+  const requests = EXAMPLES.find(({ command }) => command === row.name)?.exchanges.map(({ request }) => request) ?? [];
+  const at = requests.findIndex((request) => request.startsWith(`${row.name.replace('|', ' ').toUpperCase()} `));
+  const words = argumentsOf(requests[at] as string).map(String);
+  const create = (): void => requests.slice(0, at).forEach((request) => ask(world, argumentsOf(request).map(String)));
+  create();
+  assert.ok(assertWaits(world, row, decodeText(words), 'on a new document'));
+  create();
+  await world.scheduler.runFor(5);
+  ask(world, ['DEL', ...keyArguments(row, decodeText(words)).map((arg) => words[arg] as string)]);
+  assertWaits(world, row, decodeText(words), 'on a deleted document');
 }
 
 function fixtureOf(key: string): Fixture | undefined {

@@ -65,6 +65,9 @@ export const WHOLE_VALUE_COMMANDS: readonly string[] = `
   bitop copy digest dump get getdel getex getset lcs mget hgetall hkeys hvals smembers sort sort_ro sunion sunionstore
   move pfadd pfcount pfmerge zunion zunionstore torc.dump torc.explain torc.get torc.resolve torc.siblings
   eval eval_ro evalsha evalsha_ro fcall fcall_ro
+  json.arrappend json.arrindex json.arrinsert json.arrlen json.arrpop json.arrtrim json.clear json.debug|memory json.del
+  json.forget json.get json.merge json.mget json.mset json.numincrby json.nummultby json.objkeys json.objlen json.resp
+  json.set json.strappend json.strlen json.toggle json.type
 `
   .trim()
   .split(/\s+/);
