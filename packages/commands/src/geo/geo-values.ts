@@ -1,19 +1,13 @@
 /** Parses and prints positions and distances. An invalid argument aborts the command. */
+import { METRES_PER_UNIT } from '@torc/base/geo/area';
+import { isValidPosition, type Position } from '@torc/base/geo/geohash';
 import { formatAbsoluteValue } from '@torc/lua/numbers/format';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
 import { parseNumberArg } from '../sorted-sets/scores.ts';
-import { isValidPosition, type Position } from './geohash.ts';
 
 export const UNIT_SYNTAX = 'M | KM | FT | MI';
-
-const METRES_PER_UNIT = [
-  ['m', 1],
-  ['km', 1000],
-  ['ft', 0.3048],
-  ['mi', 1609.34],
-] as const;
 
 /** Parses a longitude and the latitude that follows it. */
 export function parsePositionArgs(call: Call, arg: number): Position {

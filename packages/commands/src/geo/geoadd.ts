@@ -1,4 +1,6 @@
 /** GEOADD, GEOPOS, GEOHASH and GEODIST. A geospatial index is a sorted set whose scores encode positions. */
+import { distanceMetres } from '@torc/base/geo/area';
+import { geohashText, type Position, positionOfGeohashScore, geohashScoreOf } from '@torc/base/geo/geohash';
 import type { SortedSet } from '@torc/collections/types/sorted-set';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { argLength, SYNTAX_ERROR } from '../args.ts';
@@ -9,9 +11,7 @@ import { timeSlicedCommandHandler } from '../slicing/sliced.ts';
 import { lookUpSortedSet } from '../sorted-sets/access.ts';
 import { ZaddOperation, ZADD_FLAG_CH, ZADD_FLAG_NX, parseZaddFlagArg, ZADD_FLAG_XX } from '../sorted-sets/zadd.ts';
 import type { CommandTableRow } from '../table/row.ts';
-import { distanceMetres } from './area.ts';
 import { parsePositionArgs, replyDistance, replyPosition, UNIT_SYNTAX, parseUnitArgAsMetres } from './geo-values.ts';
-import { geohashText, type Position, positionOfGeohashScore, geohashScoreOf } from './geohash.ts';
 
 const READS_MEMBERS: Pick<CommandTableRow, 'since' | 'flags' | 'keySpecs' | 'complexity'> = {
   since: '3.2.0',

@@ -1,4 +1,6 @@
 /** GEOSEARCH, GEOSEARCHSTORE, and their older forms GEORADIUS and GEORADIUSBYMEMBER. */
+import { coveringCells, distanceIfInsideArea } from '@torc/base/geo/area';
+import { positionOfGeohashScore, scoreRangeOf } from '@torc/base/geo/geohash';
 import type { ByteSpan } from '@torc/collections/pages/span';
 import type { SortedSet } from '@torc/collections/types/sorted-set';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
@@ -10,9 +12,7 @@ import { YieldPacer, ENTRIES_PER_YIELD } from '../slicing/yield-pacer.ts';
 import { type TimeSlicedSteps, timeSlicedCommandHandler } from '../slicing/sliced.ts';
 import { lookUpSortedSet, storeSortedSet } from '../sorted-sets/access.ts';
 import type { CommandTableRow } from '../table/row.ts';
-import { coveringCells, distanceIfInsideArea } from './area.ts';
 import { replyDistance, replyPosition, UNIT_SYNTAX } from './geo-values.ts';
-import { positionOfGeohashScore, scoreRangeOf } from './geohash.ts';
 import { type SearchCommand, SearchQuery } from './search-query.ts';
 
 interface Match {

@@ -1,14 +1,14 @@
 /** Parses the arguments of GEOSEARCH, GEORADIUS and their variants. An invalid argument aborts the command. */
+import type { SearchArea, SearchShape } from '@torc/base/geo/area';
+import type { Position } from '@torc/base/geo/geohash';
 import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { CommandAborted } from '../errors.ts';
 import { parseNumberArg } from '../sorted-sets/scores.ts';
 import { parseSafeIntegerArg } from '../values/number-args.ts';
-import type { SearchArea, SearchShape } from './area.ts';
 import { parsePositionArgs, parseUnitArgAsMetres } from './geo-values.ts';
 import { memberPosition } from './geoadd.ts';
-import type { Position } from './geohash.ts';
 
 export type SearchCommand = 'georadius' | 'georadiusbymember' | 'geosearch' | 'geosearchstore';
 

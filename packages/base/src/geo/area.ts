@@ -8,6 +8,13 @@ export interface SearchArea {
   readonly outline: SearchShape;
 }
 
+export const METRES_PER_UNIT = [
+  ['m', 1],
+  ['km', 1000],
+  ['ft', 0.3048],
+  ['mi', 1609.34],
+] as const;
+
 /** The radius that Redis assumes. */
 const EARTH_RADIUS_M = 6372797.560856;
 /** Half the width of the Web Mercator map. */
