@@ -48,7 +48,7 @@ export class FeedTrimmer {
   totals: ReadonlyMap<number, FeedTotals> = new Map();
   readonly #deps: FeedDeps;
   readonly #logs: FeedLogs;
-  readonly #writer: Pick<FeedWriter, 'appendedEntries'>;
+  readonly #writer: Pick<FeedWriter, 'appendedEntries' | 'logDeferredNames'>;
   #timer: Timer | undefined;
   #round: Promise<void> | undefined;
   #isClosed = false;
@@ -61,7 +61,7 @@ export class FeedTrimmer {
   /** By database, the time before which the current round deletes all entries, and that of the next round. */
   #cuts = { current: new Map<number, number>(), next: new Map<number, number>() };
 
-  constructor(deps: FeedDeps, logs: FeedLogs, writer: Pick<FeedWriter, 'appendedEntries'>) {
+  constructor(deps: FeedDeps, logs: FeedLogs, writer: Pick<FeedWriter, 'appendedEntries' | 'logDeferredNames'>) {
     this.#deps = deps;
     this.#logs = logs;
     this.#writer = writer;
@@ -153,6 +153,7 @@ export class FeedTrimmer {
     const { refusedBatches } = engine;
     const passedMs = keepMs === 0 ? 0 : await (this.#confirmedMs ??= backgroundWriter.scope.confirmTime(nowMs));
     const step = await this.#list(log, head, (timeMs) => isOldAt(passedMs, timeMs));
+    this.#writer.logDeferredNames();
     const isSameLog = engine.refusedBatches === refusedBatches && this.#mayWrite(log);
     const current = isSameLog ? this.#logs.head(log) : undefined;
     if (current?.trimmed !== head.trimmed || current.keepSeconds !== head.keepSeconds) return false;

@@ -28,7 +28,7 @@ import { decodeChanges, EMPTY_LOG, type FeedEvent, type LogHead, type LogId, wri
 /** An entry ends with the name that takes it beyond this size. */
 const ENTRY_BYTES = 64 * 1024;
 
-/** These keep the deferred entries well within the room that the largest command leaves in an append. */
+/** The deferred entries must fit into the room that the largest command leaves in an append. */
 const MAX_DEFERRED = { bytes: 32 * 1024, logs: 256 };
 
 const NO_ENTRIES: readonly TrailingEntry[] = [];
@@ -249,9 +249,14 @@ export class FeedWriter {
 
   /** It may block on the disk. An unreadable head is replaced by a stopped one, so that readers get an error. */
   headToChange(log: LogId): LogHead | undefined {
+    this.logDeferredNames();
+    return this.#headOf(log);
+  }
+
+  /** Call before reading a head in order to change it. Replicas would otherwise get the two heads in the wrong order. */
+  logDeferredNames(): void {
     this.#deferEnded();
     this.#logDeferred();
-    return this.#headOf(log);
   }
 
   #headOf(log: LogId): LogHead | undefined {

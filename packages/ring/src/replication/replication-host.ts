@@ -406,6 +406,8 @@ export class ReplicationHost {
     const { clock, peers, ring } = this.#deps;
     assert(!this.store.isMidCommand, 'the protocol restarts between commands');
     this.#restarts += 1;
+    // The open append is abandoned, so its trailing entries stay in the local batch, like its other entries.
+    this.store.takeTrailingEntries('all');
     this.store.refused();
     this.#deps.onAbandoned(this.#committedBatch);
     this.appends.clear();

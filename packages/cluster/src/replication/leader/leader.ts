@@ -205,7 +205,7 @@ export class Leader {
     return this.#addEntry(state, changes, whole, requests);
   }
 
-  /** They are small, and need no room of their own: a command's changes never fill a whole append. */
+  /** Trailing entries need no room of their own: they are small, and `changeBytes` is well below an append's limit. */
   #appendTrailingEntries(scope: TrailingScope): void {
     const entries = this.#context.store.takeTrailingEntries?.(scope);
     if (entries === undefined || entries.length === 0) return;
@@ -213,7 +213,7 @@ export class Leader {
     for (const { partition, changes } of entries) {
       const state = this.byPartition.get(partition);
       assert(state !== undefined, 'trailing entries are added within their term');
-      // They are not awaited by themselves, so an append that was to be deferred stays so.
+      // No client waits for a trailing entry, so it must not hasten a deferred append.
       this.#unawaited(state, () => this.#addEntry(state, changes, changes, []));
     }
   }
@@ -630,6 +630,8 @@ export class Leader {
    * entries, because the follower's log position would otherwise advance without them.
    */
   restartCatchUp(stream: OutgoingStream, { partition, term }: LeaderState): void {
+    // The follower still stores the entries of the open append.
+    this.#appendTrailingEntries('all');
     stream.setProgress(partition, { phase: 'needs-probe', fromMs: 0 });
     stream.probe(partition, term);
     this.#regroup(partition);
