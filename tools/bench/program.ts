@@ -19,6 +19,8 @@ import { benchFeed } from './feed/feed.ts';
 import { FEED_COMMAND } from './feed/options.ts';
 import { benchImport } from './import/import.ts';
 import { IMPORT_COMMAND } from './import/options.ts';
+import { benchInterfaces } from './interfaces/interfaces.ts';
+import { INTERFACES_COMMAND } from './interfaces/options.ts';
 import { benchLatency } from './latency/latency.ts';
 import { LATENCY_COMMAND } from './latency/options.ts';
 import { benchLevels } from './levels/levels.ts';
@@ -61,6 +63,7 @@ export function benchProgram(): Command {
     COMMANDS_COMMAND.create(benchCommands),
     QUEUE_COMMAND.create(benchQueue),
     LIBRARY_COMMAND.create(benchLibrary),
+    INTERFACES_COMMAND.create(benchInterfaces),
     CROSS_SLOT_COMMAND.create(benchCrossSlot),
     BULK_COMMAND.create(benchBulk),
     BURST_COMMAND.create(benchBurst),

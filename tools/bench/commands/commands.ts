@@ -64,7 +64,7 @@ function workloadsOf({ only, pipeline, sizes, suites }: CommandsBenchOptions): W
 async function compare(all: TorcAndRedis, workload: Workload, options: CommandsBenchOptions): Promise<Row> {
   const name = `${workload.size.name} ${workload.call}`.slice(0, MAX_NAME_LENGTH);
   const loads = new Map<Cluster, CaseLoad>();
-  for (const cluster of Object.values(all)) {
+  for (const [server, cluster] of Object.entries(all)) {
     const call = cluster === all.torc ? workload.call : (workload.elsewhere ?? workload.call);
     const load = new CaseLoad(cluster, { ...workload, call });
     try {
@@ -73,7 +73,8 @@ async function compare(all: TorcAndRedis, workload: Workload, options: CommandsB
       loads.set(cluster, load);
     } catch (error) {
       const mayLackCommand = cluster === all.kvrocks || (cluster === all.redis && workload.suite.needsModule === true);
-      if (!(error instanceof ErrorReplyReceived) || !mayLackCommand) throw new Error(name, { cause: error });
+      if (!(error instanceof ErrorReplyReceived) || !mayLackCommand)
+        throw new Error(`${name} on ${server}: ${String(error)}`, { cause: error });
     }
   }
   const able = Object.entries(all).filter(([, cluster]) => loads.has(cluster));
