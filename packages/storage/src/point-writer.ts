@@ -170,6 +170,7 @@ export class PointWriter {
     const words = memtable.wordsOf(ref);
     const recordAt = memtable.recordAt(ref);
     if (!patch.fits(words, recordAt, recordAt + memtable.recordBytes(ref))) return false;
+    this.#log.open.forget(ref);
     this.#log.appendPatch(words, memtable.keyAt(ref), recordAt, patch);
     this.liveBytes?.beforePatch(memtable, ref);
     const patched = memtable.patch(ref, patch, this.#log.openBatch);

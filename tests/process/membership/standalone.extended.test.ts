@@ -69,3 +69,27 @@ test('a standalone node that becomes a ring keeps its data, connections and cros
   assert.deepEqual(load.violations, []);
   await ring.waitForKeyCount(load.keys + 5);
 });
+
+test('collections that a standalone node renamed across slots survive its growth into a sharded ring', {
+  timeout: 480_000,
+}, async () => {
+  await using ring = new TorcRing();
+  const standalone = await ring.startStandalone();
+  using client = await RawRespClient.connect(standalone.port);
+  const elements = Array.from({ length: 2000 }, (_, n) => `element-${n}`);
+  const keys = Array.from({ length: 20 }, (_, n) => `renamed-${n}`);
+  for (const key of keys) {
+    await client.command('RPUSH', 'list', ...elements);
+    await client.command('RENAME', 'list', key);
+  }
+
+  for (const id of ['n2', 'n3', 'n4']) {
+    await ring.join(id);
+    await ring.run('torc moves --wait');
+  }
+  await ring.run('torc db shard 0 --force');
+  await ring.run('torc moves --wait');
+
+  assert.equal((await databasesOf(ring))[0]?.layout, 'sharded');
+  for (const key of keys) assert.equal(await sendCommandLine(client, `LRANGE ${key} 0 -1`), elements.join(' '), key);
+});

@@ -27,7 +27,7 @@ export class FieldExpiries {
   readonly #tree: Tree;
   /** The cursor of the last `get`. `set` uses it to edit that field's entry without a second search. */
   #byField: Cursor | undefined;
-  /** The edits of the first half that `set` has not made yet. */
+  /** The edits of the entries sorted by time that `set` has not made yet. */
   #byTime: EditQueue | undefined;
 
   constructor(tree: Tree) {

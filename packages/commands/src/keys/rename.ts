@@ -198,9 +198,10 @@ function keepsPages(call: Call, source: Collection, from: Place, to: Place): boo
   const { engine, member } = call.node;
   if (!isSameSlot && (call.origin.crossSlot !== undefined || member?.relocation.allowsOtherSlot(to.db) === false))
     return false;
+  if (!reassignPagesToKey(source, key)) return false;
   // Release 0.6 can turn a standalone node into a sharded ring without relocating any pages.
   if (!isSameSlot && member === undefined) engine.format.raise(FORMAT_VERSION_OF_RELEASE_0_7);
-  return reassignPagesToKey(source, key);
+  return true;
 }
 
 /** Returns the source key (argument 1 in the current database) and the destination (argument `arg` in `db`). */

@@ -33,7 +33,7 @@ const ADDITIONS: ArgumentBatchingSpec<SetCollection> = {
   },
 };
 
-/** A batch counts the members that its queue has stored so far. */
+/** A batch counts the members that the queue stores meanwhile. The last one flushes it, so the sum is exact. */
 const QUEUED_ADDITIONS: ArgumentBatchingSpec<SetCollection> = {
   ...ADDITIONS,
   run(call, first, end, set): number {

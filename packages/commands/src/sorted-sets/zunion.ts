@@ -111,6 +111,7 @@ class HeldResult implements SetOperationOutput {
     if (this.#isSearched) this.#byName.set(added.name, added);
   }
 
+  /** Members are stored at once, so this only starts the index that `score` needs. */
   flush(): void {
     this.#isSearched = true;
   }
