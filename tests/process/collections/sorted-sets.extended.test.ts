@@ -88,9 +88,15 @@ async function edgesOfTheMap(): Promise<void> {
   for (let round = 0; round < 40; round += 1) {
     const size = (): number => (1 + random.int(9)) * 10 ** random.int(5);
     const from = `GEOSEARCH g FROMLONLAT ${near(180)} ${near(85)}`;
-    await same(`${from} BYRADIUS ${size()} km`, `${from} BYBOX ${size()} ${size()} km COUNT 3 WITHDIST`);
+    for (const shape of [`BYRADIUS ${size()} km`, `BYBOX ${size()} ${size()} km WITHDIST`]) {
+      // The members that Redis misses come last.
+      const { torc, redis } = await pair.one(...`${from} ${shape}`.split(' '));
+      assert.deepEqual(torc.parts.slice(0, redis.parts.length), redis.parts, `${from} ${shape}`);
+    }
   }
   await same('ZADD odd -1 a 1e19 b inf c -inf d 2.5 e', 'GEOPOS odd a b c d e', 'GEOHASH odd a b c d e');
+  // Redis misses the members on the eastern and northern edges, whose scores exceed 52 bits.
+  await same(`ZREMRANGEBYSCORE g ${2 ** 52} +inf`);
   await same('GEOSEARCHSTORE d g FROMLONLAT 170 70 BYRADIUS 3000 mi STOREDIST', 'ZRANGE d 0 -1');
   const { torc, redis } = await pair.one('ZMSCORE', 'd', ...times(1500, (n) => `m${n}`));
   const expected = textsOf(redis).map(Number);

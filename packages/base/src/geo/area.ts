@@ -1,5 +1,14 @@
 /** Distances on a spherical Earth, and the cells that cover a circle or a box. All lengths are in metres. */
-import { type Bounds, cellBoundsOf, type Cell, geohashCellAt, FINEST_GEOHASH_LEVEL, type Position } from './geohash.ts';
+import {
+  type Bounds,
+  cellBoundsOf,
+  type Cell,
+  geohashCellAt,
+  FINEST_GEOHASH_LEVEL,
+  MAX_LATITUDE,
+  MAX_LONGITUDE,
+  type Position,
+} from './geohash.ts';
 
 export type SearchShape = { readonly radiusM: number } | { readonly widthM: number; readonly heightM: number };
 
@@ -56,8 +65,44 @@ export function distanceIfInsideArea({ centre, outline }: SearchArea, position: 
   return distanceMetres(position, onMeridian) > outline.widthM / 2 ? undefined : distanceMetres(centre, position);
 }
 
-/** Returns up to nine different cells: the one with the centre, and the neighbours into which the area reaches. */
+/**
+ * Returns distinct cells of one level that contain all of the area. Those that Redis searches come first, in its order.
+ * They can miss parts of an area at a high latitude, and the positions on the grid's eastern and northern edges.
+ */
 export function coveringCells(area: SearchArea): Cell[] {
+  const cells = nearestCells(area);
+  const { level } = cells[0] as Cell;
+  for (const bounds of enclosingBounds(area)) {
+    // A position on the eastern or northern edge lies in a column or row beyond the last.
+    const first = geohashCellAt({ longitude: bounds.west, latitude: bounds.south }, level);
+    const last = geohashCellAt({ longitude: bounds.east, latitude: bounds.north }, level);
+    for (let row = first.row; row <= last.row; row += 1) {
+      for (let column = first.column; column <= last.column; column += 1) {
+        if (!cells.some((cell) => cell.column === column && cell.row === row)) cells.push({ level, column, row });
+      }
+    }
+  }
+  return cells;
+}
+
+/** Returns bounds within the grid that enclose the area: two if it reaches the date line. */
+function enclosingBounds({ centre: { longitude, latitude }, outline }: SearchArea): Bounds[] {
+  const [eastM, northM] = reachOf(outline);
+  const northward = northM / EARTH_RADIUS_M / RADIANS_PER_DEGREE;
+  const south = Math.max(-MAX_LATITUDE, latitude - northward);
+  const north = Math.min(MAX_LATITUDE, latitude + northward);
+  // The haversine formula, solved for the longitude on the shortest parallel.
+  const sine = Math.sin(Math.min(eastM / EARTH_RADIUS_M, Math.PI) / 2) / Math.cos(radians(Math.max(north, -south)));
+  const eastward = sine < 1 ? (2 * Math.asin(sine)) / RADIANS_PER_DEGREE : MAX_LONGITUDE;
+  const [west, east] = [longitude - eastward, longitude + eastward];
+  const bounds = [{ west: Math.max(west, -MAX_LONGITUDE), east: Math.min(east, MAX_LONGITUDE), south, north }];
+  if (west <= -MAX_LONGITUDE) bounds.push({ west: west + 2 * MAX_LONGITUDE, east: MAX_LONGITUDE, south, north });
+  if (east >= MAX_LONGITUDE) bounds.push({ west: -MAX_LONGITUDE, east: east - 2 * MAX_LONGITUDE, south, north });
+  return bounds;
+}
+
+/** Returns up to nine different cells: the one with the centre, and the neighbours into which the area reaches. */
+function nearestCells(area: SearchArea): Cell[] {
   const bounds = boundsAround(area);
   let middle = geohashCellAt(area.centre, levelFor(area));
   if (middle.level > 1 && !neighboursCover(middle, bounds)) middle = geohashCellAt(area.centre, middle.level - 1);
@@ -87,8 +132,7 @@ function levelFor({ centre, outline }: SearchArea): number {
 }
 
 function boundsAround({ centre: { longitude, latitude }, outline }: SearchArea): Bounds {
-  const [eastM, northM] =
-    'radiusM' in outline ? [outline.radiusM, outline.radiusM] : [outline.widthM / 2, outline.heightM / 2];
+  const [eastM, northM] = reachOf(outline);
   const northward = northM / EARTH_RADIUS_M / RADIANS_PER_DEGREE;
   const poleward = latitude < 0 ? latitude - northward : latitude + northward;
   const eastward = eastM / EARTH_RADIUS_M / Math.cos(radians(poleward)) / RADIANS_PER_DEGREE;
@@ -98,6 +142,10 @@ function boundsAround({ centre: { longitude, latitude }, outline }: SearchArea):
     south: latitude - northward,
     north: latitude + northward,
   };
+}
+
+function reachOf(outline: SearchShape): readonly [eastM: number, northM: number] {
+  return 'radiusM' in outline ? [outline.radiusM, outline.radiusM] : [outline.widthM / 2, outline.heightM / 2];
 }
 
 function neighboursCover(middle: Cell, bounds: Bounds): boolean {

@@ -24,9 +24,9 @@ export interface Bounds {
 
 export const FINEST_GEOHASH_LEVEL = 26;
 
-const MAX_LONGITUDE = 180;
+export const MAX_LONGITUDE = 180;
 /** The limit of the Web Mercator projection. */
-const MAX_LATITUDE = 85.05112878;
+export const MAX_LATITUDE = 85.05112878;
 const TWO_32 = 4294967296;
 const BASE_32 = '0123456789bcdefghjkmnpqrstuvwxyz';
 

@@ -21,8 +21,6 @@ export interface Wildcards {
   readonly after: boolean;
 }
 
-const POLAR_LATITUDE = 86;
-
 export function exactLeaf(scope: Scope, word: string, entryKind: number = WORD): Leaf {
   return leaf(scope, entryKind, word, `${word}\0`);
 }
@@ -55,9 +53,6 @@ export function rangeLeaf(field: Field, min: Bound, max: Bound): Leaf {
 export function circle(field: Field, centre: Position, radiusM: number): Clause {
   const isInside = (value: string): boolean =>
     distanceMetres(centre, positionOfGeohashScore(numberOfSortable(value))) <= radiusM;
-  // The covering cells can miss a part of a circle that comes close to a pole.
-  const edge = { longitude: centre.longitude, latitude: centre.latitude < 0 ? -POLAR_LATITUDE : POLAR_LATITUDE };
-  if (distanceMetres(centre, edge) <= radiusM) return leaf(unscored(field), NUMBER, '', undefined, isInside);
   const cells = coveringCells({ centre: insideGrid(centre), outline: { radiusM } }).map((cell) => {
     const [from, to] = scoreRangeOf(cell);
     return leaf(unscored(field), NUMBER, sortableNumber(from), sortableNumber(to), isInside);
