@@ -126,6 +126,9 @@ describe('torc import without replication', { timeout: 480_000, skip: redisServe
     const { code, err } = await place.sh(`torc import redis://127.0.0.1:${redis.port} --follow`, port);
     assert.deepEqual([code, await sendCommandOrFail(target, 'DBSIZE')], [1, 0]);
     assert.match(err, /notify-keyspace-events is "xE": set it to EA/);
+    // Without the class `d`, changes of JSON documents would be missed.
+    await sendCommandOrFail(source, 'CONFIG', 'SET', 'notify-keyspace-events', 'Eg$lshzte');
+    assert.match((await place.sh(`torc import redis://127.0.0.1:${redis.port} --follow`, port)).err, /set it to EA/);
   });
 
   test('--follow fails in the end if changes had no notifications, and the setting is hidden', async () => {

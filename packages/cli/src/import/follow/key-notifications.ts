@@ -11,8 +11,8 @@ import type { SourceDbAndKey } from './change-plan.ts';
 
 const PATTERNS = { E: '__keyevent@*__:*', K: '__keyspace@*__:*' } as const;
 const CHANNEL = /^__key(event|space)@(\d+)__:/;
-/** The classes of events that `A` stands for, except expiries: the target expires keys itself. */
-const NEEDED_CLASSES = 'g$lshzte';
+/** The classes that `A` stands for, except expiries: the target expires keys itself. `d` has the JSON commands. */
+const NEEDED_CLASSES = 'g$lshzted';
 /** Events that the server causes itself. They do not count as writes. */
 const EXPIRIES = new Set(['expired', 'hexpired', 'evicted']);
 const KEEPALIVE_MS = 5000;
