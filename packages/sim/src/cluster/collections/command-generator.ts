@@ -3,7 +3,7 @@ import type { SimRandom } from '../../random.ts';
 import type { CommandArgs } from './model/keyspace.ts';
 
 /** With tiny pages, the strings of this workload are stored like collections. */
-export const COLLECTION_TYPES = ['list', 'hash', 'set', 'zset', 'stream', 'string'] as const;
+export const COLLECTION_TYPES = ['list', 'hash', 'set', 'zset', 'stream', 'string', 'json'] as const;
 export type CollectionType = (typeof COLLECTION_TYPES)[number];
 
 /** The number of different fields or members. */
@@ -14,6 +14,7 @@ const STRING_BYTES = 160;
 /** The commands that read all of a key's data. */
 export function commandsToReadWholeKey(type: CollectionType, key: string): CommandArgs[] {
   if (type === 'string') return [['GET', key]];
+  if (type === 'json') return [['JSON.GET', key]];
   if (type === 'list') return [['LRANGE', key, '0', '-1']];
   if (type === 'zset') return [['ZRANGE', key, '0', '-1', 'WITHSCORES']];
   if (type !== 'stream') return [[type === 'hash' ? 'HGETALL' : 'SMEMBERS', key]];
@@ -71,6 +72,7 @@ export class CommandGenerator {
     if (type === 'stream') return this.#onStream(key);
     if (type === 'zset') return this.#onSortedSet(key, other);
     if (type === 'string') return [this.#onString(key)];
+    if (type === 'json') return [this.#onDocument(key, other)];
     if (type === 'list') return [this.#onList(key, other)];
     return [type === 'hash' ? this.#onHash(key) : this.#onSet(key, other)];
   }
@@ -98,6 +100,20 @@ export class CommandGenerator {
       ['GETSET', key, this.#several(20, () => this.#element()).join('')],
       ['GETRANGE', key, String(offset), String(offset + random.below(100))],
       ['STRLEN', key],
+    ]);
+  }
+
+  /** Each document is an array of strings. */
+  #onDocument(key: string, other: string): CommandArgs {
+    const random = this.#random;
+    const document = (): string => JSON.stringify(this.#several(12, () => this.#element()));
+    if (random.chance(0.3)) return ['JSON.SET', key, '$', document(), 'NX'];
+    return random.pick([
+      ['JSON.MSET', key, '$', document(), other, '$', document()],
+      ['JSON.MGET', key, other, '.'],
+      ['JSON.ARRAPPEND', key, '.', JSON.stringify(this.#element())],
+      ['JSON.ARRPOP', key],
+      ['JSON.DEL', key, `$[:${this.#number(1, 6)}]`],
     ]);
   }
 

@@ -36,7 +36,9 @@ end
 return replies`;
 
 /** The errors that depend on the data, and that the model gives too. */
-const DATA_ERROR = /^(WRONGTYPE|NOGROUP|BUSYGROUP|ERR no such key|ERR index out of range)/;
+const DATA_ERROR = /^(WRONGTYPE|NOGROUP|BUSYGROUP|ERR no such key|ERR index out of range|ERR could not perform)/;
+/** A fault can keep a new ring from agreeing on its formats. The whole transaction or script is then discarded. */
+const FORMATS_PENDING = 'ERR the ring cannot store JSON documents yet';
 /** No fault explains this error: it means that a head and its pages disagree. */
 const BROKEN = /^DAMAGED.*collection/;
 
@@ -84,6 +86,7 @@ function stepsOf({ form, keys, commands }: CommandBatch, parse: RespCommand['par
 function failureOf(reply: ErrorReply): RequestResult | undefined {
   // A client that waits in XREADGROUP gets this error when the stream is deleted.
   if (reply.code === 'UNBLOCKED') return { outcome: 'rejected', values: [], code: reply.code };
+  if (reply.text.includes(FORMATS_PENDING)) return { outcome: 'rejected', values: [], code: reply.code };
   return BROKEN.test(causeOfError(reply).text) ? undefined : interpretReply({ parse: () => undefined }, reply);
 }
 

@@ -289,7 +289,43 @@ const STREAM: Commands = {
   XRANGE: (keys, [key]) => streamAt(keys, key).entries.map(shownEntry),
 };
 
-const COMMANDS: Commands = { ...GENERIC, ...STRING, ...LIST, ...HASH, ...SET, ...SORTED_SET, ...STREAM };
+function editDocument(keys: ModelKeyspace, key: string | undefined, edit: (array: string[]) => ModelReply): ModelReply {
+  const text = keys.get(key, 'json');
+  if (text === undefined) throw new ModelCommandError('ERR');
+  const array = JSON.parse(text) as string[];
+  const reply = edit(array);
+  keys.set(key, 'json', JSON.stringify(array));
+  return reply;
+}
+
+const DOCUMENT: Commands = {
+  'JSON.GET': (keys, [key]) => keys.get(key, 'json') ?? null,
+  'JSON.MGET': ({ values }, args) =>
+    args.slice(0, -1).map((key) => (values.get(key)?.type === 'json' ? (values.get(key)?.data as string) : null)),
+  'JSON.SET'(keys, [key, , text = '']) {
+    if (keys.get(key, 'json') !== undefined) return null;
+    keys.set(key, 'json', text);
+    return 'OK';
+  },
+  'JSON.MSET'(keys, [key, , text = '', other, , otherText = '']) {
+    for (const name of [key, other]) keys.get(name, 'json');
+    keys.set(key, 'json', text);
+    keys.set(other, 'json', otherText);
+    return 'OK';
+  },
+  'JSON.ARRAPPEND': (keys, [key, , text = '']) =>
+    editDocument(keys, key, (array) => array.push(JSON.parse(text) as string)),
+  'JSON.ARRPOP': (keys, [key]) =>
+    editDocument(keys, key, (array) => (array.length === 0 ? null : JSON.stringify(array.pop()))),
+  'JSON.DEL'(keys, [key, slice = '']) {
+    if ((keys.get(key, 'json') ?? '[]') === '[]') return 0;
+    const count = editDocument(keys, key, (array) => array.splice(0, Number(slice.slice('$[:'.length, -1))).length);
+    if (keys.get(key, 'json') === '[]') keys.delete(key);
+    return count;
+  },
+};
+
+const COMMANDS: Commands = { ...GENERIC, ...STRING, ...LIST, ...HASH, ...SET, ...SORTED_SET, ...STREAM, ...DOCUMENT };
 
 /** Runs a command on `keys`, and returns its reply. */
 export function runModelCommand(keys: ModelKeyspace, [name = '', ...args]: CommandArgs): ModelReply {

@@ -24,6 +24,8 @@ interface DataOf {
   /** Sorted by score, and then by member. */
   readonly zset: readonly NameValuePair[];
   readonly stream: ModelStream;
+  /** The text of an array of strings. */
+  readonly json: string;
 }
 
 export interface ModelValue {
