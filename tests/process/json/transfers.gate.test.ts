@@ -9,6 +9,7 @@ import { dashboardUrlOf } from '@torc/testkit/clients/dashboard-feed';
 import { assertSameContents, readAllKeys, sendCommands } from '@torc/testkit/clients/store-contents';
 import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { TorcProcess } from '@torc/testkit/processes/torc-process';
+import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 
 const EXACT = '{"2":1.0,"1":[9223372036854775807,"é\\n"]}';
 
@@ -17,6 +18,20 @@ function moduleValue(encoding: number, payload: Buffer): Buffer {
   const head = Buffer.from('078145e25238df912c', 'hex');
   return Buffer.concat([head, Buffer.of(encoding, 5, payload.length), payload, Buffer.of(0)]);
 }
+
+function rdbFileOf(values: Readonly<Record<string, Buffer>>): Buffer {
+  const writer = new RdbWriter();
+  const header = Buffer.from(writer.header());
+  const keys = Object.entries(values).map(([name, value]) =>
+    Buffer.from(writer.key({ db: 0, name: Buffer.from(name), expiresAtMs: undefined }, value)),
+  );
+  return Buffer.concat([header, ...keys, writer.end()]);
+}
+
+const RDB_FILE = rdbFileOf({
+  cbor: moduleValue(4, Buffer.from('a16176d855480000803f9a99993e', 'hex')),
+  broken: moduleValue(3, Buffer.from('[1,')),
+});
 
 describe('JSON documents', { timeout: 120_000 }, () => {
   const place = new TorcShellSandbox();
@@ -55,22 +70,30 @@ describe('JSON documents', { timeout: 120_000 }, () => {
   }
 
   test('an import reads encoding 4, and skips an invalid document by name', async () => {
-    const writer = new RdbWriter();
-    const key = (name: string, value: Buffer): Uint8Array =>
-      Buffer.from(writer.key({ db: 0, name: Buffer.from(name), expiresAtMs: undefined }, value));
-    const parts = [
-      Buffer.from(writer.header()),
-      key('cbor', moduleValue(4, Buffer.from('a16176d855480000803f9a99993e', 'hex'))),
-      key('broken', moduleValue(3, Buffer.from('[1,'))),
-      writer.end(),
-    ];
-    writeFileSync(join(place.folder, 'redis.rdb'), Buffer.concat(parts));
+    writeFileSync(join(place.folder, 'redis.rdb'), RDB_FILE);
     await sendCommands(target.port, ['FLUSHALL']);
     const { code, err } = await place.sh('torc import redis.rdb', target.port);
     assert.equal(code, 1);
     assert.match(err, /"broken": skipped: it has a JSON document that cannot be stored \(invalid JSON at byte 3/);
     assert.deepEqual((await sendCommands(target.port, ['KEYS', '*'])).map(String), ['cbor']);
     assert.equal((await place.sh('torc get cbor', target.port)).text, '{"v":[1.0,0.3]}');
+  });
+
+  test('an append-only file is replayed on its base, and a key with an unsupported change is skipped', async () => {
+    const commands = [
+      'JSON.ARRAPPEND cbor $.v 2',
+      'JSON.ARRAPPEND broken $ 2',
+      'JSON.MSET new $ {"n":1} power $ 2',
+      'JSON.NUMINCRBY new .n 1',
+      'JSON.NUMPOWBY power $ 2',
+    ];
+    const log = commands.map((command) => encodeRespCommand(command.split(' ')));
+    writeFileSync(join(place.folder, 'redis.aof'), Buffer.concat([RDB_FILE, ...log]));
+    await sendCommands(target.port, ['FLUSHALL']);
+    const { code, err } = await place.sh('torc import redis.aof', target.port);
+    assert.deepEqual([code, err.match(/(?<=key ")\w+(?=": skipped)/g)?.sort()], [1, ['broken', 'power']], err);
+    const replies = await sendCommands(target.port, ['DBSIZE'], ['JSON.GET', 'cbor'], ['JSON.GET', 'new']);
+    assert.deepEqual(replies.map(String), ['2', '{"v":[1.0,0.3,2]}', '{"n":2}']);
   });
 
   test('HTTP and the live page read a document', async () => {

@@ -58,6 +58,7 @@ test('lost values of every type are saved, and reported across restarts until th
   const image = ring.sim('n2').copyDisk();
   await ring.pipeline('n1')(
     'DEL gone',
+    'JSON.SET doc $ \'{"a":1.0}\'',
     'HSET hash f 1',
     'RPUSH list new',
     'SADD set "\\xff"',
@@ -73,6 +74,7 @@ test('lost values of every type are saved, and reported across restarts until th
   await world.pass(1000);
   await world.until(() => isCaughtUp(ring));
   assert.deepEqual(savedLines(ring, 'n1'), [
+    { db: 0, key: 'doc', type: 'json', value: '{"a":1.0}' },
     { db: 0, key: 'gone', type: 'string', expiresAtMs: 1, value: '' },
     { db: 0, key: 'hash', type: 'hash', value: [{ field: 'f', value: '1' }] },
     { db: 0, key: 'list', type: 'list', value: ['old', 'new'] },
@@ -84,7 +86,7 @@ test('lost values of every type are saved, and reported across restarts until th
   assert.deepEqual(convergenceProblems(world, [{ db: 0, key: 'text' }]), []);
   ring.sim('n1').crash('dropped');
   await start(ring, 'n1');
-  assert.equal(ring.node('n1').lostWrites.saved?.keys, 7);
+  assert.equal(ring.node('n1').lostWrites.saved?.keys, 8);
   assert.deepEqual(await ring.pipeline('n1')('TORC.RECOVER ACCEPT-LOSS'), ['OK']);
   assert.equal(ring.node('n1').lostWrites.saved, undefined);
 });
