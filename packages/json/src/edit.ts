@@ -12,9 +12,12 @@ interface Range {
   readonly end: number;
 }
 
+/** A string must be ASCII. It takes far less memory than a short array. */
+type Part = Uint8Array | string;
+
 /** Replaces a range, which may be empty, with the concatenation of `parts`. */
 export interface Splice extends Range {
-  readonly parts: readonly Uint8Array[];
+  readonly parts: readonly Part[];
 }
 
 const COMMA_BYTES = Uint8Array.of(COMMA);
@@ -27,7 +30,10 @@ export function* applySplices(text: JsonText, splices: readonly Splice[]): Steps
   let at = 0;
   for (const { start, end, parts } of yield* outermost(text, splices)) {
     output.copy(bytes, at, start);
-    for (const part of parts) output.raw(part);
+    for (const part of parts) {
+      if (typeof part === 'string') output.ascii(part);
+      else output.raw(part);
+    }
     at = end;
     if (output.shouldYield()) yield;
   }
@@ -55,7 +61,7 @@ export function* outermost<Item extends Range>(text: JsonText, ranges: readonly 
   return kept;
 }
 
-export function replacement({ start, end }: Range, ...parts: readonly Uint8Array[]): Splice {
+export function replacement({ start, end }: Range, ...parts: readonly Part[]): Splice {
   return { start, end, parts };
 }
 

@@ -15,6 +15,9 @@ export const MAX_FILTER_DEPTH = 32;
 /** The maximum number of values that one step of a path selects. */
 export const MAX_MATCHES: number = 1024 * 1024;
 
+/** Nested paths hold their matches at the same time, so each filter around a path halves its maximum, down to this. */
+export const MIN_NESTED_MATCHES = 1024;
+
 /** The maximum work on one `JsonText`, in scanned bytes. Descents and filters can scan a document many times. */
 export const MAX_SCANNED_BYTES: number = 1024 * 1024 * 1024;
 

@@ -97,6 +97,9 @@ test('filters compare numbers by value, strings by code point, and containers de
     '@==true||@==null': 'true,null',
     '@==$.w': '{"p":1,"q":[2]}',
     '@>=1 && !(@<2)': '9007199254740993',
+    '@.p!=2': '{"p":1,"q":[2]}',
+    '@.none==null || @.none==@.none': '',
+    '@.q[?(@==2)]': '{"p":1,"q":[2]}',
   };
   for (const [filter, values] of Object.entries(cases))
     assert.equal(selected(json, `$.v[?(${filter})]`), `[${values}]`);
@@ -109,6 +112,13 @@ test('unsupported syntax is refused by name, and excessive paths by their limit'
   assert.throws(() => selected('1', `$[?${'('.repeat(5000)}`), JsonLimitError);
   assert.throws(() => selected('1', '.a'.repeat(9000)), JsonLimitError);
   assert.throws(() => selected('[[[[1]]]]', `$${`[${'*,'.repeat(40)}*]`.repeat(4)}`), JsonLimitError);
+});
+
+test('paths in nested filters select fewer values, because all their matches are held at once', () => {
+  const json = `[[${'1,'.repeat(2000)}1]]`;
+  const nested = (depth: number): string => `${'$[?'.repeat(depth)}@.*${']'.repeat(depth)}`;
+  assert.equal(selected(json, nested(9)), json);
+  assert.throws(() => selected(json, nested(10)), /may select at most 1024 values/);
 });
 
 test('skipping one large value yields in proportion to its size', () => {

@@ -20,6 +20,24 @@ test('on a full disk HSET fails, but an HDEL that leaves only fields with a TTL 
   assert.match(await ask('HDEL h gone'), /^\W*1\W*$/);
 });
 
+test('on a full disk a value can be removed from a small JSON document, and a large one can only be deleted', async () => {
+  const world = await RespWorld.open({});
+  const client = new PlainClient(world);
+  const ask = async (...commands: readonly string[]): Promise<string> => {
+    client.send(...commands);
+    await world.scheduler.runFor(20);
+    return client.replies.at(-1) ?? '';
+  };
+  const append = `JSON.ARRAPPEND large . [${'1,'.repeat(20_000)}1]`;
+  await ask('JSON.SET small $ [1,2]', 'JSON.SET large $ []', append, append, 'JSON.ARRAPPEND large . 1');
+  world.fill(200);
+  assert.match(await ask(`SET k ${'v'.repeat(5000)}`), /^DISKFULL/);
+  assert.match(await ask('JSON.ARRAPPEND small . 3'), /^DISKFULL/);
+  assert.match(await ask('JSON.ARRPOP large'), /^DISKFULL/);
+  assert.match(await ask('JSON.DEL small $[0]'), /^\W*1\W*$/);
+  assert.match(await ask('JSON.DEL large'), /^\W*1\W*$/);
+});
+
 test('a disk crash during a long LRANGE releases its key lock, with no unhandled promise rejection', async () => {
   const world = await RespWorld.open({ always: ['command-runs-long'] });
   const client = new PlainClient(world);

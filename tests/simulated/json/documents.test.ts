@@ -113,3 +113,18 @@ test('an edit beyond a limit discards its whole transaction', async () => {
     assert.equal(replies.at(-1), '[1]');
   }
 });
+
+test('a document above a lowered size limit can be changed, but cannot grow', async () => {
+  const limits = { ...DEFAULT_LIMITS };
+  const ask = (await SimRing.start({ nodes: 1, replicaCount: 1, limits })).pipeline('n1');
+  await ask(`JSON.SET doc $ [${'1,'.repeat(5000)}1]`);
+  limits.valueBytes = 1000;
+  assert.deepEqual(await ask('JSON.DEL doc [0]', 'JSON.ARRPOP doc', 'JSON.SET doc [0] 2'), [1, '1', 'OK']);
+  assert.match(String(await ask('JSON.ARRAPPEND doc . 1')), /too long/);
+});
+
+test('overlapping matches cannot multiply an edit without bound', async () => {
+  const ask = (await SimRing.start({ nodes: 1, replicaCount: 1 })).pipeline('n1');
+  const replies = await ask('JSON.SET doc $ [[1]]', `JSON.NUMINCRBY doc $${`[${'0,'.repeat(512)}0]`.repeat(2)} 1`);
+  assert.match(String(replies[1]), /may select at most 262144 values/);
+});

@@ -8,7 +8,8 @@ import {
 import { JsonError, JsonLimitError } from '@torc/json/limits';
 import { type Minified, minify } from '@torc/json/minify';
 import { type Path, parsePath } from '@torc/json/path';
-import { JsonText, type Kind } from '@torc/json/text';
+import { select } from '@torc/json/select';
+import { JsonText, type Kind, type Span } from '@torc/json/text';
 import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
@@ -21,6 +22,15 @@ export const NO_SUCH_KEY = "ERR could not perform this operation on a key that d
 
 /** The kind of value that a command works on. `number` includes integers. */
 export type WantedKind = Exclude<Kind, 'integer' | 'null'>;
+
+/**
+ * A full disk admits the commands that only remove values. These rewrite the rest of the document, so a few of them on
+ * a larger one would use up the reserve that deletes and compactions need.
+ */
+const MAX_FULL_DISK_BYTES = 64 * 1024;
+
+/** Each match of an edit holds a few hundred bytes of heap until the command ends. */
+const MAX_EDITED_MATCHES = 256 * 1024;
 
 const LEGACY_ROOT: Path = { isLegacy: true, steps: [] };
 
@@ -74,14 +84,33 @@ export function textOf(document: Collection): JsonText {
   return new JsonText(readDocumentText(document));
 }
 
+export function* selectForEdit(text: JsonText, steps: Path['steps']): TimeSlicedSteps<Span[]> {
+  const matches = yield* select(text, steps);
+  if (matches.length <= MAX_EDITED_MATCHES) return matches;
+  throw new TorcLimitError(`ERR the path of a write may select at most ${MAX_EDITED_MATCHES} values: use slices`);
+}
+
 export function lookUpText(call: Call, arg: number): JsonText | undefined {
   const document = lookUpCollection(call, arg, EMPTY_JSON_DOCUMENT_TEMPLATE);
   return document && textOf(document);
 }
 
-/** Replaces the text of the document in argument `arg`. Spans of the old text are invalid afterwards. */
-export function storeText(call: Call, arg: number, document: Collection, text: Uint8Array, event: KeyEvent): void {
-  call.keyspace.requireSizes(0, text.length);
+/**
+ * Replaces the text of the document in argument `arg`. Spans of the old text are invalid afterwards. Pass `old` for an
+ * edit, which may keep a size that `--max-value-bytes` no longer allows.
+ */
+export function storeText(
+  call: Call,
+  arg: number,
+  document: Collection,
+  text: Uint8Array,
+  event: KeyEvent,
+  old?: JsonText,
+): void {
+  const { engine } = call.node;
+  call.keyspace.requireSizes(0, text.length, old?.bytes.length);
+  // Across slots, the document may be on another node's disk.
+  if (text.length > MAX_FULL_DISK_BYTES && engine.isFull && call.origin.crossSlot === undefined) engine.admit(false);
   writeDocumentText(document, text);
   notifyCollectionChange(call, event, arg, document);
 }

@@ -3,7 +3,6 @@
  * of the wrong kind, and a legacy path with the result for its last suitable match. An error for one match changes
  * none.
  */
-import { asciiBytes } from '@torc/base/bytes';
 import { EMPTY_JSON_DOCUMENT_TEMPLATE } from '@torc/collections/types/json-document';
 import {
   appending,
@@ -17,7 +16,6 @@ import {
 import { checkDepth } from '@torc/json/limits';
 import type { Minified } from '@torc/json/minify';
 import { formatNumber, isRepresentable, type JsonNumber } from '@torc/json/numbers';
-import { select } from '@torc/json/select';
 import { JsonText, type Span } from '@torc/json/text';
 import { JsonWriter } from '@torc/json/writer';
 import type { KeyEvent } from '@torc/node/pubsub/keyspace-events';
@@ -37,6 +35,7 @@ import {
   pathArg,
   rejectArgsFrom,
   rejectUnsupportedOption,
+  selectForEdit,
   storeText,
   textOf,
   valueArg,
@@ -73,7 +72,7 @@ function* editMatches<Result>(call: Call, edit: Edit<Result>): TimeSlicedSteps {
   const text = textOf(document);
   const results: (Result | null)[] = [];
   const splices: Splice[] = [];
-  for (const [index, span] of (yield* select(text, steps)).entries()) {
+  for (const [index, span] of (yield* selectForEdit(text, steps)).entries()) {
     if (hasKind(text.kindOf(span), kind)) {
       const change = edit.change(text, span);
       const [result, ...more] = 'next' in change ? yield* change : change;
@@ -85,7 +84,7 @@ function* editMatches<Result>(call: Call, edit: Edit<Result>): TimeSlicedSteps {
   if (isLegacy && results.length === 0) abortCommand(noSuchPath(call, pathAt, kind));
   // A result may be a view of the old text, so the reply comes first.
   yield* edit.reply(call.reply, results, isLegacy);
-  if (splices.length > 0) storeText(call, 1, document, yield* applySplices(text, splices), event);
+  if (splices.length > 0) storeText(call, 1, document, yield* applySplices(text, splices), event, text);
 }
 
 function* replyWithResults(
@@ -120,7 +119,7 @@ function arithmeticCommand(name: 'json.numincrby' | 'json.nummultby', verb: stri
         change(text, span) {
           const result = apply(text.numberOf(span), operand);
           if (!isRepresentable(result)) abortCommand('ERR numeric overflow: the result is out of range');
-          return [result, replacement(span, asciiBytes(formatNumber(result)))];
+          return [result, replacement(span, formatNumber(result))];
         },
         reply: replyWithNumbers,
       });
@@ -172,7 +171,7 @@ const jsonToggle: CommandTableRow = {
     editMatches<number>(call, {
       event: 'json.toggle',
       kind: 'boolean',
-      change: (text, span) => [Number(!text.isTrue(span)), replacement(span, asciiBytes(String(!text.isTrue(span))))],
+      change: (text, span) => [Number(!text.isTrue(span)), replacement(span, String(!text.isTrue(span)))],
       *reply(reply, results, isLegacy) {
         if (isLegacy) reply.text(String(results.at(-1) === 1));
         else yield* replyWithResults(reply, results, false);
@@ -306,8 +305,6 @@ function clearing({ start, end }: Span): Splice {
   return replacement({ start: start + 1, end: end - 1 });
 }
 
-const ZERO = asciiBytes('0');
-
 const jsonClear: CommandTableRow = {
   ...WRITE,
   name: 'json.clear',
@@ -320,13 +317,13 @@ const jsonClear: CommandTableRow = {
     const document = openCollection(call, 1, EMPTY_JSON_DOCUMENT_TEMPLATE) ?? abortCommand(NO_SUCH_KEY);
     const text = textOf(document);
     const splices: Splice[] = [];
-    for (const span of yield* outermost(text, yield* select(text, steps))) {
+    for (const span of yield* outermost(text, yield* selectForEdit(text, steps))) {
       if (text.isContainer(span) && span.end - span.start > 2) splices.push(clearing(span));
       if (hasKind(text.kindOf(span), 'number') && Number(text.numberOf(span)) !== 0)
-        splices.push(replacement(span, ZERO));
+        splices.push(replacement(span, '0'));
       if (text.spend()) yield;
     }
-    if (splices.length > 0) storeText(call, 1, document, yield* applySplices(text, splices), 'json.clear');
+    if (splices.length > 0) storeText(call, 1, document, yield* applySplices(text, splices), 'json.clear', text);
     call.reply.integer(splices.length);
   }),
 };

@@ -16,8 +16,8 @@ import { YieldPacer } from '../slicing/yield-pacer.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { jsonCommandHandler, lookUpText, noSuchPath, pathArg, rejectUnsupportedOption, textOf } from './documents.ts';
 
-/** Overlapping matches and indentation can make the text of one reply far larger than its document. */
-const MAX_RESULT_BYTES = 64 * 1024 * 1024;
+/** The limit of a reply. Overlapping matches and indentation can make the text far larger than its document. */
+const MAX_RESULT_BYTES = 32 * 1024 * 1024;
 const MAX_PATHS = 1024;
 
 const NOTHING = new Uint8Array(0);

@@ -181,6 +181,8 @@ const jsonResp: CommandTableRow = {
 };
 
 function* replyWithValue(reply: ReplyBuffer, text: JsonText, span: Span): TimeSlicedSteps {
+  // Only strings check the limit of the reply, and overlapping matches can repeat other values millions of times.
+  reply.reserveValues(0);
   const kind = text.kindOf(span);
   if (kind === 'null') return reply.null();
   if (kind === 'boolean') return reply.status(String(text.isTrue(span)));

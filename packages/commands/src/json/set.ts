@@ -24,7 +24,16 @@ import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { type CommandTableRow, OK_REPLY } from '../table/row.ts';
-import { jsonCommandHandler, pathArg, rejectArgsFrom, storeText, textOf, valueArg } from './documents.ts';
+import {
+  jsonCommandHandler,
+  noSuchPath,
+  pathArg,
+  rejectArgsFrom,
+  selectForEdit,
+  storeText,
+  textOf,
+  valueArg,
+} from './documents.ts';
 import { requireJsonFormat } from './ring-formats.ts';
 
 interface Assignment {
@@ -64,7 +73,7 @@ const jsonMerge: CommandTableRow = {
 const jsonMset: CommandTableRow = {
   name: 'json.mset',
   since: '8.0.0',
-  summary: 'Sets values in several JSON documents atomically. Returns null if a path could not be set.',
+  summary: 'Sets values in several JSON documents atomically. If a path cannot be set, none is.',
   complexity: 'O(N)',
   syntax: '{key path value} ...',
   writes: true,
@@ -74,12 +83,11 @@ const jsonMset: CommandTableRow = {
     const { args } = call;
     if (args.count % 3 !== 1) return call.reply.error(wrongArity(jsonMset));
     const pace = new YieldPacer();
-    let areAllSet = true;
     for (let arg = 1; arg < args.count; arg += 3) {
-      if (!(yield* assign(call, arg, { event: 'json.mset' }))) areAllSet = false;
+      if (!(yield* assign(call, arg, { event: 'json.mset' }))) abortCommand(noSuchPath(call, arg + 1));
       if (argLength(args, arg + 1) > 1 || pace.shouldYield(argLength(args, arg + 2))) yield;
     }
-    replyWithOutcome(call, areAllSet);
+    call.reply.ok();
   }),
 };
 
@@ -106,11 +114,11 @@ function* assign(call: Call, arg: number, { event, condition }: Assignment): Tim
     return condition !== 'nx';
   }
   const text = textOf(document);
-  const matches = yield* outermost(text, yield* select(text, path.steps));
+  const matches = yield* outermost(text, yield* selectForEdit(text, path.steps));
   if (condition === (matches.length > 0 ? 'nx' : 'xx')) return false;
   const splices =
     matches.length > 0 ? yield* replacements(text, matches, value, event) : yield* additions(text, path, value);
-  if (splices.length > 0) storeText(call, arg, document, yield* applySplices(text, splices), event);
+  if (splices.length > 0) storeText(call, arg, document, yield* applySplices(text, splices), event, text);
   return splices.length > 0;
 }
 
@@ -160,11 +168,11 @@ const jsonDel: CommandTableRow = {
     const document = openCollection(call, 1, EMPTY_JSON_DOCUMENT_TEMPLATE);
     if (document === undefined) return call.reply.integer(0);
     const text = textOf(document);
-    const matches = yield* outermost(text, yield* select(text, steps));
+    const matches = yield* outermost(text, yield* selectForEdit(text, steps));
     if (matches.length === 0) return call.reply.integer(0);
     const rest = steps.length === 0 ? undefined : yield* applySplices(text, yield* removals(text, matches));
     // As in Redis 8, a root that loses its last child is deleted too.
-    if (rest !== undefined && rest.length > '{}'.length) storeText(call, 1, document, rest, 'json.del');
+    if (rest !== undefined && rest.length > '{}'.length) storeText(call, 1, document, rest, 'json.del', text);
     else if (removeKey(call, 1)) notifyKeyspaceEvent(call, 'json.del', 1);
     call.reply.integer(matches.length);
   }),

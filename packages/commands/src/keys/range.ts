@@ -67,7 +67,7 @@ function parse(call: Call): NamePageOptions | string {
       if (count < 1 || count > MAX_KEYS_PER_RANGE_PAGE) return `ERR COUNT must be from 1 to ${MAX_KEYS_PER_RANGE_PAGE}`;
     } else if (option === 'type') {
       type = valueTypeArg(call, at);
-      if (type === undefined) return 'ERR unknown type name: use string, list, set, zset, hash or stream';
+      if (type === undefined) return 'ERR unknown type name: use string, list, set, zset, hash, stream or ReJSON-RL';
     } else {
       const bound = boundArg(call, at, option, prefix);
       if (typeof bound === 'string') return bound;
