@@ -50,7 +50,7 @@ export function scanCommand(): Command {
     )
     .addOption(
       new Option('--type <type>', 'list only keys of this type')
-        .choices(['string', ...Object.keys(COLLECTION_READERS)])
+        .choices(['string', ...Object.keys(COLLECTION_READERS), 'ReJSON-RL'])
         .conflicts('level'),
     )
     .option(

@@ -253,7 +253,7 @@ export class FeedWriter {
     return this.#headOf(log);
   }
 
-  /** Call before reading a head in order to change it. Replicas would otherwise get the two heads in the wrong order. */
+  /** Call before reading a head to change it. Replicas could otherwise get two heads in the wrong order. */
   logDeferredNames(): void {
     this.#deferEnded();
     this.#logDeferred();
