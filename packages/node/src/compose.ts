@@ -47,6 +47,7 @@ import { Keyspace } from './store/keyspace.ts';
 import { TorcNode } from './node.ts';
 import { BackgroundWorkPacer } from './pacing/background-work-pacer.ts';
 import { Broker } from './pubsub/broker.ts';
+import { IndexCatalog } from './search/index-catalog.ts';
 import { ExpiryClock, persistExpiryClock } from './time/expiry-clock.ts';
 import { RecordStore, type RecordStoreDeps } from './store/record-store.ts';
 import { plantedWriteSetBug } from './store/write-set-bugs.ts';
@@ -169,6 +170,7 @@ export async function composeNodeParts(
   };
   const settings = new EvictionSettings(ports, options.engine.salvage);
   const levels = new DefaultLevels(ports, options);
+  const indexes = new IndexCatalog(ports, options.engine.salvage);
   const engine = nameDiskLimits(await Engine.open(ports, options.engine, events));
   connectPacer(engine, pacer);
   const clock = new ExpiryClock(ports.clock, engine.state(STATE_EXPIRY_CLOCK_MS), options.frozenExpiryClockMs);
@@ -225,7 +227,7 @@ export async function composeNodeParts(
   const [keyspace, uses] = [new Keyspace(recordStore), new MultiSlotUsageRecord(ports, buckets)];
   const store = { engine, recordStore, keyspace, keyLocks, stamps, clock, expirer, backgroundWriter, flushMarkWriter };
   const background = { pacer, sweep, collector, flushCollector, evictor, feeds };
-  const serving = { turnBudget, scheduler, workMemory, waiters, waits, broker, keyChanges, levels, uses };
+  const serving = { turnBudget, scheduler, workMemory, waiters, waits, broker, keyChanges, levels, uses, indexes };
   return { ...store, ...background, ...serving, ports, identity: { actor, boot }, limits, buckets, advice };
 }
 

@@ -13,6 +13,7 @@ import type { MultiSlotUsageRecord } from './usage/multi-slot-usage-record.ts';
 import type { ChangeFeeds } from './feed/change-feeds.ts';
 import type { Evictor } from './eviction/evictor.ts';
 import type { DefaultLevels } from './levels/default-levels.ts';
+import type { IndexCatalog } from './search/index-catalog.ts';
 import type { ExpirySweep } from './expiry/expiry-sweep.ts';
 import type { NodeLimits } from './limits.ts';
 import type { WorkMemory } from './memory/work-memory.ts';
@@ -73,6 +74,7 @@ export interface NodeParts {
   readonly feeds: ChangeFeeds;
   readonly evictor: Evictor;
   readonly levels: DefaultLevels;
+  readonly indexes: IndexCatalog;
   readonly broker: Broker;
   readonly keyChanges: KeyChanges;
   readonly stamps: HybridTimestampSource;

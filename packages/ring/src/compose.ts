@@ -103,7 +103,7 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
   const router = routerOf(opened, membership, { leaders, affinity }, hintPolicy);
   const gossiped = { ring, peers, leaders, router, slowMembers };
   const { gossip, horizon } = gossipOf(opened, gossiped, hintPolicy, options.release);
-  const { uses, levels, users, functions } = exchangesOf(opened, { ring, peers }, options);
+  const { uses, levels, users, functions, indexes } = exchangesOf(opened, { ring, peers }, options);
   const scripts = new ScriptBroadcast({ clock, peers, ring });
   const reports = new PeerDashboardReports({ clock, peers });
   const transactions = transactionsOf(opened, { ring, peers, leaders, router });
@@ -126,14 +126,15 @@ export function composeRing(opened: OpenedMember, options: RingOptions): Compose
     return leaders.recovery.handOver();
   };
   const disconnect = async (): Promise<void> => {
-    const relays = [users, functions, uses, levels, pubsubRelay, keyChangeRelay, waitRelay];
+    const relays = [users, functions, uses, levels, indexes, pubsubRelay, keyChangeRelay, waitRelay];
     for (const part of [transactions, leaders, startCheck, ...relays, peers]) part?.close();
     await transport.close();
     leaders.noteStop();
     await files.close();
   };
   const core = { node, ring, peers, changes, recoveryStatus, leaders, router, affinity, leaderPlacement, begin };
-  const services = { gossip, horizon, users, functions, uses, levels, scripts, reports, ...listings, transactions };
+  const documents = { users, functions, uses, levels, indexes };
+  const services = { gossip, horizon, ...documents, scripts, reports, ...listings, transactions };
   const disk = { lostWrites, uncertainWrites, peerBoots: files.peerBoots, isRestored: files.restored !== undefined };
   const state = { slowMembers, falseRing, forks: membership.forks, ...disk };
   return { parts: { ...core, ...services, ...state, eviction: () => eviction }, connect, handOver, disconnect };
@@ -297,9 +298,12 @@ function exchangesOf(
   { parts }: OpenedMember,
   { ring, peers }: Pick<RingParts, 'ring' | 'peers'>,
   { users, functions }: RingOptions,
-): Pick<RingParts, 'uses' | 'levels' | 'users' | 'functions'> {
+): Pick<RingParts, 'uses' | 'levels' | 'users' | 'functions' | 'indexes'> {
   const deps = { clock: parts.ports.clock, engine: parts.engine, probe: parts.ports.probe, peers, ring };
+  const indexes = exchangeInRing(deps, parts.indexes.document);
+  parts.indexes.enterRing(indexes);
   return {
+    indexes,
     uses: new MultiSlotUsageExchange(deps, parts.uses),
     levels: new RingLevels({ ...deps, node: parts }),
     users: users && exchangeInRing(deps, users),

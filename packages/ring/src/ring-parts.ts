@@ -78,6 +78,7 @@ export interface RingParts {
   readonly functions: SharedDocumentExchange | undefined;
   readonly uses: MultiSlotUsageExchange;
   readonly levels: RingLevels;
+  readonly indexes: SharedDocumentExchange;
   /** Returns `undefined` until the member connects to its peers. */
   readonly eviction: () => EvictionPeers | undefined;
   readonly scripts: ScriptBroadcast;

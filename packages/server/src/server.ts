@@ -401,9 +401,10 @@ async function openNode(
   return { node, member };
 }
 
-/** Fetches the users, libraries and levels that changed while this member was away, before it admits clients. */
+/** Fetches the shared documents that changed while this member was away, before it admits clients. */
 async function catchUpOnSettings(member: RingMember | undefined, users: Users, libraries: Libraries): Promise<void> {
-  await Promise.all([users.join(member?.users), libraries.join(member?.functions), member?.levels.catchUp()]);
+  const ofNode = [member?.levels.catchUp(), member?.indexes.caughtUp()];
+  await Promise.all([users.join(member?.users), libraries.join(member?.functions), ...ofNode]);
 }
 
 async function requireFreePorts(bind: readonly string[], port: number, options: ServeOptions): Promise<void> {

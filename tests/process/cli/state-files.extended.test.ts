@@ -28,7 +28,7 @@ const NODES = [
     kind: 'a standalone node',
     variables: {},
     needed: ['users', 'functions'],
-    salvaged: ['eviction', 'levels'],
+    salvaged: ['eviction', 'levels', 'indexes'],
     ignored: ['uses'],
   },
   {
@@ -40,7 +40,7 @@ const NODES = [
       TORC_PARTITIONS: '16',
     },
     needed: ['identity', 'cluster/topology', 'users', 'functions'],
-    salvaged: ['cluster/vote', 'cluster/starts', 'cluster/heard', 'eviction', 'levels'],
+    salvaged: ['cluster/vote', 'cluster/starts', 'cluster/heard', 'eviction', 'levels', 'indexes'],
     ignored: ['cluster/members', 'cluster/isolated', 'cluster/addresses', 'uses'],
   },
 ];

@@ -4,6 +4,7 @@ import { describe, test } from 'node:test';
 import { Libraries, type Library } from '@torc/commands/scripting/libraries';
 import { SharedDocumentExchange } from '@torc/ring/documents/shared-document-exchange';
 import { PeerHandlers } from '@torc/ring/peers/peer-handlers';
+import { PeerProtocols } from '@torc/ring/peers/peer-protocols';
 import { SimClock } from '@torc/sim/clock';
 import { SimDisk } from '@torc/sim/disk/disk';
 import { SimRandom } from '@torc/sim/random';
@@ -49,6 +50,7 @@ class Ring {
       clock: this.#clock,
       peers: {
         handlers,
+        protocols: new PeerProtocols(),
         isConnected: (to) => states[to] !== 'down',
         hasFeature: (to) => states[to] !== 'down' && states[to] !== 'embedded',
         ask: async (to, ask) => {

@@ -5,7 +5,7 @@
 import type { CommandCatalog } from '../acl/command-catalog.ts';
 import { type AclUserWithRights, CompiledAclRights } from '../acl/rights.ts';
 import { type KeyPattern, NEW_USER_DEFAULTS, type Selector } from '../acl/user.ts';
-import { isListOf, isText, parseJson } from './json-checks.ts';
+import { isListOf, isText, parseJson } from '@torc/node/documents/json-checks';
 
 /** The number of callers whose compiled rules a leader keeps. */
 const MAX_ACCOUNTS = 256;

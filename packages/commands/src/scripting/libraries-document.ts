@@ -10,7 +10,7 @@
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import type { DocumentDefinition } from '@torc/node/documents/shared-document';
-import { isListOf, isText, parseJson } from './json-checks.ts';
+import { isListOf, isText, parseJson } from '@torc/node/documents/json-checks';
 import type { FunctionInfo } from './lua/registration.ts';
 
 export interface LibraryEntry {

@@ -3,17 +3,18 @@ import type { SharedDocumentExchange } from '@torc/ring/documents/shared-documen
 import type { RingMember } from '../member.ts';
 
 export interface PendingSettings {
-  readonly settings: 'levels' | 'eviction' | 'users' | 'functions';
+  readonly settings: 'levels' | 'eviction' | 'users' | 'functions' | 'indexes';
   /** The members that may still apply an older version. */
   readonly members: readonly string[];
 }
 
-export function pendingSettings({ eviction, functions, levels, ring, users }: RingMember): PendingSettings[] {
+export function pendingSettings({ eviction, functions, indexes, levels, ring, users }: RingMember): PendingSettings[] {
   const exchanges: [PendingSettings['settings'], Pick<SharedDocumentExchange, 'pendingMembers'> | undefined][] = [
     ['levels', levels],
     ['eviction', eviction()],
     ['users', users],
     ['functions', functions],
+    ['indexes', indexes],
   ];
   return exchanges.flatMap(([settings, exchange]) => {
     const members = exchange?.pendingMembers().map((actor) => ring.nameOf(actor)) ?? [];

@@ -1,7 +1,8 @@
 /**
  * This node's copy of a small document that all members of a ring share: the ACL users, the function libraries, the
- * uses of databases, the eviction settings, or the default levels. The class loads, merges and saves it, and
- * `shared-document-exchange.ts` sends it to peers. A `DocumentDefinition` has everything in which the documents differ.
+ * uses of databases, the eviction settings, the default levels, or the search indexes. The class loads, merges and
+ * saves it, and `shared-document-exchange.ts` sends it to peers. A `DocumentDefinition` has everything in which the
+ * documents differ.
  *
  * 1. The file is replaced atomically, so a crash leaves the old or the new version. It does not exist until the
  *    document has changed.
@@ -20,7 +21,7 @@ import { readSmallFile } from './small-file.ts';
 const MAX_FILE_BYTES = 32 * 1024 * 1024;
 const CHECKSUM_LINE_BYTES = 'sum 00000000\n'.length;
 
-export type SharedDocumentName = 'users' | 'functions' | 'uses' | 'eviction' | 'levels';
+export type SharedDocumentName = 'users' | 'functions' | 'uses' | 'eviction' | 'levels' | 'indexes';
 
 export interface DocumentCodec<T> {
   /** Equal values have equal bytes. */

@@ -6,7 +6,7 @@
  * 2. An exchange starts whenever a connection to a peer opens. It is repeated every `RETRY_MS` until the peer is known
  *    to have this node's document. A node therefore also passes on changes that it received from others, and nothing is
  *    sent while all members have the same document.
- * 3. If a document has a feature, nothing is sent to a peer that does not announce it.
+ * 3. If a document has a feature, nothing is sent to a peer that does not announce it, or is too old for it.
  * 4. Only members that store the document count towards a majority. A connected member that lacks the feature, such as
  *    an embedded node, is excluded. An unreachable member is assumed to store it.
  * 5. A change is *pending* on a member until that member has confirmed it. This node stores a digest of the last
@@ -23,6 +23,7 @@ import type { Engine } from '@torc/storage/engine';
 import {
   STATE_CONFIRMED_EVICTION,
   STATE_CONFIRMED_FUNCTIONS,
+  STATE_CONFIRMED_INDEXES,
   STATE_CONFIRMED_LEVELS,
   STATE_CONFIRMED_USERS,
 } from '@torc/storage/state-variable-ids';
@@ -41,6 +42,8 @@ const BACKOFF_MS = 20;
 interface Protocol {
   /** Absent if every member stores the document. */
   readonly feature?: string;
+  /** The first protocol that has the messages. Absent if every compatible peer has them. */
+  readonly minProtocol?: number;
   readonly request: `merge-${SharedDocumentName}`;
   readonly reply: `${SharedDocumentName}-merged`;
 }
@@ -51,6 +54,7 @@ const PROTOCOLS: Readonly<Record<SharedDocumentName, Protocol>> = {
   uses: { request: 'merge-uses', reply: 'uses-merged' },
   eviction: { request: 'merge-eviction', reply: 'eviction-merged' },
   levels: { request: 'merge-levels', reply: 'levels-merged' },
+  indexes: { minProtocol: 7, request: 'merge-indexes', reply: 'indexes-merged' },
 };
 
 /** The state variables with the digest of the version that all members have confirmed. */
@@ -59,13 +63,14 @@ const CONFIRMED_STATES: Readonly<Partial<Record<SharedDocumentName, number>>> = 
   eviction: STATE_CONFIRMED_EVICTION,
   users: STATE_CONFIRMED_USERS,
   functions: STATE_CONFIRMED_FUNCTIONS,
+  indexes: STATE_CONFIRMED_INDEXES,
 };
 
 export interface SharedDocumentExchangeDeps {
   /** Without it, a restart forgets all confirmations. */
   readonly engine?: Pick<Engine, 'isFull' | 'setStatesLater' | 'state'>;
   readonly clock: Clock;
-  readonly peers: Pick<Peers, 'ask' | 'handlers' | 'hasFeature' | 'isConnected'>;
+  readonly peers: Pick<Peers, 'ask' | 'handlers' | 'hasFeature' | 'isConnected' | 'protocols'>;
   readonly actor: number;
   readonly others: () => readonly number[];
   readonly votes: () => VoteCounts;
@@ -237,7 +242,8 @@ export class SharedDocumentExchange {
   /** Whether the peer is connected, and stores the document. */
   #isKeeper(actor: number): boolean {
     const { peers } = this.#deps;
-    const { feature } = this.#protocol;
+    const { feature, minProtocol } = this.#protocol;
+    if (minProtocol !== undefined && !peers.protocols.has(actor, minProtocol)) return false;
     return feature === undefined ? peers.isConnected(actor) : peers.hasFeature(actor, feature);
   }
 

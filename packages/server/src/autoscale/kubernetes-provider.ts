@@ -11,7 +11,7 @@
 import { once } from 'node:events';
 import { readFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
-import { parseJson } from '@torc/commands/scripting/json-checks';
+import { parseJson } from '@torc/node/documents/json-checks';
 import { type ManagedNode, type NodeProvider, ProviderError } from '@torc/control/autoscale/provider';
 import { lookupHost } from '../net/host-resolver.ts';
 import { decodeTextFile } from '../process/decode-text-file.ts';

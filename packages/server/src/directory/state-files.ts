@@ -10,6 +10,7 @@ import { usageDocumentOf } from '@torc/node/usage/usage-document';
 import { damagePreventsLoad, type DocumentDefinition, readDocumentFile } from '@torc/node/documents/shared-document';
 import { EVICTION_DOCUMENT } from '@torc/node/eviction/settings-document';
 import { LEVELS_DOCUMENT } from '@torc/node/levels/default-levels';
+import { INDEXES_DOCUMENT } from '@torc/node/search/definitions-document';
 import { decodeNodeBootList } from '@torc/ring/membership/boot-list';
 import {
   decodeVoteFile,
@@ -140,6 +141,12 @@ export const STATE_FILES: readonly StateFile[] = [
     holds: 'the default consistency levels of the databases',
     remedy:
       'Use --salvage to discard the file, and set the levels again with torc db levels; a ring member recovers them from its peers',
+  },
+  {
+    ...documentFile(INDEXES_DOCUMENT),
+    holds: 'the definitions of the search indexes',
+    remedy:
+      'Use --salvage to discard the file, and create the indexes again with FT.CREATE; a ring member recovers them from its peers',
   },
 ];
 

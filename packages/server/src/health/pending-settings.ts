@@ -8,6 +8,7 @@ const TITLES: Readonly<Record<string, string>> = {
   eviction: 'eviction settings',
   users: 'users',
   functions: 'function libraries',
+  indexes: 'search indexes',
 } satisfies Record<PendingSettings['settings'], string>;
 
 /**

@@ -5,7 +5,7 @@
 import type { MemberAddress } from '@torc/base/address';
 import { fallbackOn } from '@torc/base/errors';
 import { protocolFeatures, UNNUMBERED_PROTOCOL } from '@torc/base/protocol';
-import { parseJson } from '@torc/commands/scripting/json-checks';
+import { parseJson } from '@torc/node/documents/json-checks';
 import { normalizeHost, isWildcardAddress } from '../net/endpoint.ts';
 import { isPort } from '../settings/node-address.ts';
 import { type PeerListEntry, memberText, MAX_MEMBERS, parseMember, PeerListError } from '../settings/peer-list.ts';

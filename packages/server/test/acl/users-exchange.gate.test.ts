@@ -10,6 +10,7 @@ import { DiskError } from '@torc/base/errors';
 import { readDocumentFile } from '@torc/node/documents/shared-document';
 import { SharedDocumentExchange, type SharedDocumentExchangeDeps } from '@torc/ring/documents/shared-document-exchange';
 import { PeerHandlers } from '@torc/ring/peers/peer-handlers';
+import { PeerProtocols } from '@torc/ring/peers/peer-protocols';
 import type { PeerReply } from '@torc/ring/peers/peer-request';
 import { sleep } from '@torc/node/time/sleep';
 import { SimClock } from '@torc/sim/clock';
@@ -82,6 +83,7 @@ class World {
       clock: this.#neverRetries ? withoutTimers(this.clock) : this.clock,
       peers: {
         handlers,
+        protocols: new PeerProtocols(),
         hasFeature: (to) => this.#links.has(`${actor}${to}`),
         isConnected: (to) => this.#links.has(`${actor}${to}`),
         ask: (to, ask) => this.#ask(actor, to, ask),

@@ -28,7 +28,7 @@ async function problemWith(name: string, bytes: Uint8Array): Promise<string> {
 for (const [name, bytes] of [
   ['identity', asciiBytes(withChecksum('torc identity 7\nanything else\n'))],
   ['cluster/members', asciiBytes(withChecksum('torc members 7\nanything else\n'))],
-  ...['users', 'functions', 'uses', 'eviction', 'levels'].map(
+  ...['users', 'functions', 'uses', 'eviction', 'levels', 'indexes'].map(
     (kind) => [kind, asciiBytes(withChecksum(`torc ${kind} 7\nanything else\n`))] as const,
   ),
   ['cluster/starts', laterStarts()],

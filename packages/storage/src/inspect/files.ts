@@ -70,7 +70,7 @@ export function fileKindOf(path: string): FileKind {
   if (path === 'reserve') return 'reserve';
   if (path === 'LOCK' || path.startsWith('LOCK.')) return 'lock';
   if (path === 'identity' || path === 'cluster') return 'member';
-  if (['users', 'functions', 'uses', 'eviction', 'levels'].includes(path)) return 'server';
+  if (['users', 'functions', 'uses', 'eviction', 'levels', 'indexes'].includes(path)) return 'server';
   if (path === CHECKPOINTS_DIRECTORY) return 'copies';
   const names = [path];
   if (tableNumbers(names).length > 0) return 'table';

@@ -306,6 +306,8 @@ export const MESSAGE_LAYOUTS: { readonly [K in Kind]: readonly [number: number, 
   'levels-merged': [135, struct({ ...reply, document: optional(document) })],
   'ask-min-replicas': [136, struct(request)],
   'min-replicas': [137, struct({ ...reply, count: u16 })],
+  'merge-indexes': [138, struct({ ...request, document })],
+  'indexes-merged': [139, struct({ ...reply, document: optional(document) })],
   'ask-databases': [74, struct(request)],
   databases: [75, struct({ ...reply, epoch: u53, hints: u53, hasStagedCopy: booleanField, storeId: u53, stored })],
   'prepare-switch': [

@@ -11,7 +11,7 @@ interface PeerLimits {
   /** Maximum size of a key as the storage engine stores it, including its database number and ring position. */
   readonly engineKeyBytes: number;
   readonly recordBytes: number;
-  /** Maximum size of an encoded topology, list of ACL users or list of function libraries. */
+  /** Maximum size of an encoded topology or shared document. */
   readonly documentBytes: number;
   /** Maximum size of a human-readable text. Longer texts are truncated. */
   readonly textBytes: number;

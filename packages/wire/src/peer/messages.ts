@@ -21,6 +21,7 @@ import type { DiskMessage } from './disk-messages.ts';
 import type { Reply, Request, MessageHeader } from './envelope.ts';
 import type { EvictionMessage } from './eviction-messages.ts';
 import type { LevelMessage } from './level-messages.ts';
+import type { SearchMessage } from './search-messages.ts';
 import type { FeedMessage } from './feed-messages.ts';
 import type { ListingMessage } from './listing-messages.ts';
 import type { LoadBalancingMessage } from './load-messages.ts';
@@ -329,6 +330,7 @@ export type PeerMessage =
   | DiskMessage
   | EvictionMessage
   | LevelMessage
+  | SearchMessage
   | DatabaseStatsRequest
   | DatabaseStatsReply
   | ShardingLayoutSwitchRequest

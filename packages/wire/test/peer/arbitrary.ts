@@ -329,6 +329,8 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
   'merge-uses': fields({ kind: only('merge-uses'), ...request, document: bytes }),
   'merge-levels': fields({ kind: only('merge-levels'), ...request, document: bytes }),
   'levels-merged': fields({ kind: only('levels-merged'), ...reply }, { document: bytes }),
+  'merge-indexes': fields({ kind: only('merge-indexes'), ...request, document: bytes }),
+  'indexes-merged': fields({ kind: only('indexes-merged'), ...reply }, { document: bytes }),
   'ask-min-replicas': fields({ kind: only('ask-min-replicas'), ...request }),
   'min-replicas': fields({ kind: only('min-replicas'), ...reply, count: u16 }),
   'merge-eviction': fields({ kind: only('merge-eviction'), ...request, document: bytes }),

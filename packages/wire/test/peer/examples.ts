@@ -233,6 +233,8 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
   'uses-merged': { kind: 'uses-merged', ...reply },
   'merge-levels': { kind: 'merge-levels', ...request, document: asciiBytes('body') },
   'levels-merged': { kind: 'levels-merged', ...reply },
+  'merge-indexes': { kind: 'merge-indexes', ...request, document: asciiBytes('body') },
+  'indexes-merged': { kind: 'indexes-merged', ...reply },
   'ask-min-replicas': { kind: 'ask-min-replicas', ...request },
   'min-replicas': { kind: 'min-replicas', ...reply, count: 3 },
   'merge-eviction': { kind: 'merge-eviction', ...request, document: asciiBytes('body') },
