@@ -102,7 +102,7 @@ export const layers: readonly Layer[] = [
   {
     name: 'commands',
     about: 'Redis commands: table, execution, routing',
-    imports: ['lua', 'control', 'ring', 'node', 'collections', 'rdb', 'json', 'storage', 'wire', 'base'],
+    imports: ['search', 'lua', 'control', 'ring', 'node', 'collections', 'rdb', 'json', 'storage', 'wire', 'base'],
     testsMay: ['sim', 'server'],
     pure: true,
     // The folder of a data command's family reaches a ring only through `ring-access.ts` and `routing`.

@@ -44,6 +44,9 @@ import { pubsub } from './pubsub/pubsub.ts';
 import { EVAL_COMMANDS } from './scripting/eval.ts';
 import { functionCommand } from './scripting/function.ts';
 import { script } from './scripting/script.ts';
+import { INDEX_COMMANDS } from './search/index-commands.ts';
+import { QUERY_COMMANDS } from './search/query-commands.ts';
+import { torcDocuments } from './search/torc-documents.ts';
 import { SET_ALGEBRA_COMMANDS } from './sets/algebra.ts';
 import { SADD_COMMANDS } from './sets/sadd.ts';
 import { SMEMBERS_COMMANDS } from './sets/smembers.ts';
@@ -110,6 +113,7 @@ export const DATA_COMMANDS: readonly Command[] = [
     ...JSON_INSPECT_COMMANDS,
     ...JSON_SET_COMMANDS,
   ]),
+  ...defineCommandGroup('search', [...INDEX_COMMANDS, ...QUERY_COMMANDS, torcDocuments]),
   ...defineCommandGroup('transactions', [...EXEC_COMMANDS, ...WATCH_COMMANDS]),
   ...defineCommandGroup('pubsub', [...PUBLISH_COMMANDS, pubsub]),
   ...defineCommandGroup('scripting', [...EVAL_COMMANDS, functionCommand, script]),

@@ -28,7 +28,8 @@ export function dispatch(call: Call, table: CommandTable, begun?: Command): Comm
   if (session.isInSubscriberMode && command.runsWhileSubscribed !== true) {
     return reject(call, command, subscriberModeError(command));
   }
-  const unavailable = command.group === 'json' ? refusalForOlderMember(call) : undefined;
+  const { group } = command;
+  const unavailable = group === 'json' || group === 'search' ? refusalForOlderMember(call, group) : undefined;
   if (unavailable !== undefined) return reject(call, command, unavailable);
   if (session.transaction?.isOpen === true && command.skipsQueue !== true) {
     return enqueue(call, command, session.transaction);

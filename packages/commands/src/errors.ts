@@ -90,6 +90,11 @@ const COMMAND_ADVICE: ReadonlyMap<string, string> = new Map(
         'replicaof slaveof psync sync replconf failover',
       ],
       ['Torc has no debugging commands for HyperLogLogs: GET returns the encoded value', 'pfdebug pfselftest'],
+      ['drop the index, and create it again: its documents stay', 'ft.alter'],
+      ['use FT.DROPINDEX', 'ft.drop'],
+      ['Torc has no aliases: use the name of the index', 'ft.aliasadd ft.aliasdel ft.aliasupdate'],
+      ['page with SORTBY and LIMIT', 'ft.cursor'],
+      ['use FT.AGGREGATE with a KNN query and ADDSCORES', 'ft.hybrid'],
       ['use INFO server to see the version', 'lolwut'],
     ] as const
   ).flatMap(([advice, names]) => names.split(' ').map((name): [string, string] => [name, advice])),
@@ -120,7 +125,6 @@ const SUBCOMMAND_ADVICE: ReadonlyMap<string, string> = new Map(
 /** Advice for the commands of Redis's modules, by the prefix of their names. */
 const MODULE_ADVICE: ReadonlyMap<string, string> = new Map(
   Object.entries({
-    ft: 'keep indexes in sets or sorted sets, or use a search engine',
     bf: 'use a set, or a bitmap with SETBIT and GETBIT',
     cf: 'use a set',
     cms: 'count with HINCRBY',

@@ -1,93 +1,17 @@
-/**
- * Replays answers that were recorded from Redis Stack against the model. They are in `../shared/search-answers`, beside
- * the repository, or in the folder that `TORC_SEARCH_ANSWERS` names. Every difference must belong to a known class.
- */
-import assert from 'node:assert/strict';
-import { existsSync, readFileSync } from 'node:fs';
-import { join } from 'node:path';
-import { test, type TestContext } from 'node:test';
-import { gunzipSync } from 'node:zlib';
-import { type Answer, SearchModel } from '@torc/testkit/search-model';
+/** Compares the model with the answers that were recorded from Redis Stack. */
+import { testRecordedAnswers } from '@torc/testkit/recorded-search-answers';
+import { SearchModel } from '@torc/testkit/search-model';
 import { SearchError } from '../src/errors.ts';
 
-interface Recording {
-  readonly dataSet: string;
-  readonly command: readonly string[];
-  /** Absent if the command failed. */
-  readonly reply?: Answer[];
-}
-
-const FOLDER = process.env['TORC_SEARCH_ANSWERS'] ?? join(import.meta.dirname, '../../../../shared/search-answers');
-const OUT_OF_SCOPE = 'a function or a reducer that Torc refuses by name';
-
-function read(file: string): string {
-  return gunzipSync(readFileSync(join(FOLDER, file))).toString();
-}
-
-function classify({ command, reply }: Recording, model: SearchModel): string {
-  let answer: Answer[];
-  try {
-    answer = model.run(...command) as Answer[];
-  } catch (error) {
-    if (!(error instanceof SearchError)) throw error;
-    if (/^ERR (?:the function|REDUCE) `\w+` is not supported/.test(error.message)) return OUT_OF_SCOPE;
-    return reply === undefined ? 'same' : `unexplained: ${command.join(' ')}: ${error.message}`;
-  }
-  if (reply !== undefined && isSame(normalized(command, reply), normalized(command, answer))) return 'same';
-  if (reply === undefined && /\w'.*\w'/.test(command[2] ?? '')) return 'Redis rejects two words with apostrophes';
-  return `unexplained: ${JSON.stringify({ command, reply, answer })}`;
-}
-
-/** Orders the properties of each result, and the results too unless the command sorts them. */
-function normalized(command: readonly string[], [count = 0, ...items]: Answer[]): Answer {
-  const results: Answer[][] = [[]];
-  for (const item of items) {
-    const result = results.at(-1) as Answer[];
-    if (!Array.isArray(item)) result.push(item);
-    else {
-      const pairs = item.flatMap((name, at) => (at % 2 === 0 ? [[name, item[at + 1] ?? null]] : []));
-      result.push(pairs.sort(byJson));
-      results.push([]);
+testRecordedAnswers('the model', () => {
+  const model = new SearchModel();
+  return (command) => {
+    model.partitionCount = 1 + (model.partitionCount % 3);
+    try {
+      return model.run(...command);
+    } catch (error) {
+      if (!(error instanceof SearchError)) throw error;
+      return `-${error.message}`;
     }
-  }
-  return [count, command.some((arg) => arg.toUpperCase() === 'SORTBY') ? results : results.sort(byJson)];
-}
-
-/** Ignores fractions, whose last digits can differ. */
-function byJson(a: Answer, b: Answer): number {
-  const [left = '', right = ''] = [a, b].map((answer) => JSON.stringify(answer).replaceAll(/"-?\d+\.[\de-]+"/g, ''));
-  return left < right ? -1 : Number(left > right);
-}
-
-function isSame(a: Answer, b: Answer): boolean {
-  if (Array.isArray(a) && Array.isArray(b)) {
-    return a.length === b.length && a.every((item, at) => isSame(item, b[at] ?? null));
-  }
-  const areClose = Math.abs(Number(a) - Number(b)) <= 1e-6 * Math.max(1, Math.abs(Number(a)));
-  return a === b || (typeof a === 'string' && typeof b === 'string' && (a + b).includes('.') && areClose);
-}
-
-function replay(t: TestContext): void {
-  const dataSets = JSON.parse(read('data-sets.json.gz')) as Record<string, string[][]>;
-  const lines = read('answers.jsonl.gz').trim().split('\n');
-  const models = new Map<string, SearchModel>();
-  const classes = Map.groupBy(lines, (line, index) => {
-    const recording = JSON.parse(line) as Recording;
-    const model = models.getOrInsertComputed(recording.dataSet, (name) => {
-      const created = new SearchModel();
-      for (const command of dataSets[name] ?? []) created.run(...command);
-      return created;
-    });
-    model.partitionCount = 1 + (index % 3);
-    return classify(recording, model);
-  });
-  const unexplained = [...classes.keys()].filter((name) => name.startsWith('unexplained'));
-  assert.equal(unexplained.length, 0, `${unexplained.length} differences:\n${unexplained.slice(0, 20).join('\n')}`);
-  for (const [name, { length }] of classes) t.diagnostic(`${length}: ${name}`);
-  const countOf = (name: string): number => classes.get(name)?.length ?? 0;
-  assert.ok(countOf('same') >= 0.99 * (lines.length - countOf(OUT_OF_SCOPE)));
-}
-
-// A skipped test fails in CI, which cannot install the recordings.
-if (existsSync(FOLDER)) test('at least 99 % of the recorded answers within the scope match', replay);
-else console.log(`no ${FOLDER}, so no recorded answers are compared`);
+  };
+});

@@ -20,11 +20,11 @@ import { termsOfRow } from '@torc/search/index/terms';
 import type { Plan } from '@torc/search/query/plan';
 import { plansToCount, type Statistics } from '@torc/search/query/score';
 import { parseAggregate } from '@torc/search/requests/aggregate';
-import { writeAggregateReply, writeSearchReply } from '@torc/search/requests/replies';
+import { contentOfHit, type HitContent, writeAggregateReply, writeSearchReply } from '@torc/search/requests/replies';
 import { parseSearch } from '@torc/search/requests/search';
 import { mergePartials, type PartialResult, PartitionScan, type Results } from '@torc/search/results/execution';
 import type { Pipeline } from '@torc/search/results/pipeline';
-import { readRecord, writeRecord } from '@torc/search/results/record';
+import { NAME_SLOT, readRecord, type ResultRecord, writeRecord } from '@torc/search/results/record';
 
 /** Strings are byte strings, and a RESP3 map is an object. */
 export type Answer = null | number | string | Answer[] | { [name: string]: Answer };
@@ -69,8 +69,9 @@ export class SearchModel {
         return 'OK';
       case 'FT.SEARCH': {
         const request = parseSearch(this.schemaOf(name), args);
-        const documentOf = (key: string): Document => (this.#keys.get(key) as Key).document;
-        return this.#answer((reply) => writeSearchReply(reply, request, this.#results(request.pipeline), documentOf));
+        const contentFor = (record: ResultRecord): HitContent =>
+          contentOfHit(request, record, (this.#keys.get(record[NAME_SLOT] as string) as Key).document);
+        return this.#answer((reply) => writeSearchReply(reply, request, this.#results(request.pipeline), contentFor));
       }
       case 'FT.AGGREGATE': {
         const request = parseAggregate(this.schemaOf(name), args);

@@ -14,6 +14,7 @@ const GROUPS: readonly (readonly [CommandGroup, string])[] = [
   ['sorted-set', 'Sorted sets'],
   ['stream', 'Streams'],
   ['json', 'JSON'],
+  ['search', 'Search'],
   ['geo', 'Geo'],
   ['hyperloglog', 'HyperLogLog'],
   ['generic', 'Keys'],
@@ -84,6 +85,7 @@ function differences(): string {
       '`JSON.*`',
       'follows Redis 8, but is not compared with it; see [JSON documents](../using/json.md#differences-from-redis)',
     ],
+    ['`FT.*`', 'a part of Redis 8; see [search](../using/search.md#differences-from-redis)'],
     ['expiry beyond 2^53 ms', 'The key expires at 2^53 − 1 ms, in the year 287,396'],
     ['values beyond the limit', '`ERR value too long …`: the default limit is 16 MiB'],
     [

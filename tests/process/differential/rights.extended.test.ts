@@ -18,7 +18,7 @@ import { RedisProcess, redisServerMissing } from '@torc/testkit/processes/redis-
 import { formatReplyAsOneLine } from '@torc/testkit/clients/reply-tree';
 import { isTorcOnly } from './rules.ts';
 
-const SHARED_CATEGORIES = CATEGORIES.filter((name) => name !== 'json');
+const SHARED_CATEGORIES = CATEGORIES.filter((name) => name !== 'json' && name !== 'search');
 const ROWS = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).filter(({ name }) => !isTorcOnly(name));
 
 /** One call of each command, with the minimum number of arguments. */

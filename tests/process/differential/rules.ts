@@ -112,9 +112,12 @@ export const RULES: ReadonlyMap<string, DifferenceRule> = new Map([
   [
     'acl|cat',
     {
-      why: `${UNORDERED.why}; Torc also has the category \`json\``,
+      why: `${UNORDERED.why}; Torc also has the categories \`json\` and \`search\``,
       allows: (torc, ...rest) =>
-        UNORDERED.allows({ ...torc, parts: torc.parts.filter(({ text }) => text !== 'json') }, ...rest),
+        UNORDERED.allows(
+          { ...torc, parts: torc.parts.filter(({ text }) => text !== 'json' && text !== 'search') },
+          ...rest,
+        ),
     },
   ],
   ['acl|log', sameShape('ages and addresses are specific to each server')],
@@ -158,6 +161,7 @@ export const IN_SCRIPTS_SINCE_7_2: ReadonlySet<string> = new Set(
 
 /** Commands that Redis 7.0 lacks, or whose replies deliberately differ from those of a standalone Redis. */
 export const TORC_ONLY_COMMANDS: ReadonlyMap<string, string> = new Map([
+  ['torc.documents', 'specific to Torc'],
   ['torc.dump', 'specific to Torc'],
   ['torc.setpending', 'specific to Torc'],
   ['torc.feed', 'specific to Torc'],
@@ -201,6 +205,6 @@ export const TORC_ONLY_COMMANDS: ReadonlyMap<string, string> = new Map([
 
 /** Whether the command, or the container command that it belongs to, is in `TORC_ONLY_COMMANDS` or newer than 7.0. */
 export function isTorcOnly(name: string): boolean {
-  if (name.startsWith('json.') || isNewerThanRedis7(name)) return true;
+  if (/^(json|ft)\./.test(name) || isNewerThanRedis7(name)) return true;
   return TORC_ONLY_COMMANDS.has(name) || TORC_ONLY_COMMANDS.has(name.split('|')[0] as string);
 }

@@ -87,7 +87,7 @@ const GENERIC_ROWS = rowsOf(GENERIC_SUITE).filter(({ group }) => group !== 'stri
 
 for (const row of ROWS) {
   const suite = suiteOf(row.name);
-  if (row.group === 'json')
+  if (row.group === 'json' || row.group === 'search')
     test(`${row.name} replies only after a write to its document is synced to disk`, () => checkOnDocuments(row));
   else if (suite === undefined && row.keys[0] > 0)
     test(`${row.name} replies only after a write to its string is synced to disk`, () => checkOnStrings(row));

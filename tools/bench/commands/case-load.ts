@@ -37,6 +37,7 @@ export class CaseLoad {
   async fill(): Promise<void> {
     const { size, suite } = this.#workload;
     await this.#send('FLUSHALL', 0, 1, 1);
+    if (suite.setup !== undefined) await this.#send(suite.setup, 0, 1, 1);
     for (const template of suite.data) await this.#send(template, 0, size.keys, LOAD_PIPELINE);
     using client = await RawRespClient.connect(this.#cluster.ports[0] as number);
     for (const [word, template] of Object.entries(suite.captures ?? {})) {

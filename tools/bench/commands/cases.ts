@@ -13,6 +13,8 @@ export interface Case {
 
 export interface Suite {
   readonly name: string;
+  /** Runs once before the data is stored. */
+  readonly setup?: string;
   /** These run once for each key, before each case. */
   readonly data: readonly string[];
   /** Whether each size has a database of its own, so that the keys which other cases have deleted are not in it. */
@@ -27,7 +29,7 @@ export interface Suite {
 /** The commands that have no case, because their work does not depend on data. */
 export const WITHOUT_DATA: readonly string[] = [
   'asking echo ping quit readonly readwrite select time torc.level wait',
-  'function script swapdb torc.explain torc.resolve',
+  'ft._list ft.create ft.dropindex function script swapdb torc.explain torc.resolve',
   // `bench -- pubsub` and `bench -- feed` time these with their subscribers and readers.
   'publish pubsub spublish torc.feed',
 ].flatMap((names) => names.split(' '));
@@ -291,6 +293,19 @@ const documents: Suite = {
   ],
 };
 
+const searches: Suite = {
+  name: 'search',
+  needsModule: true,
+  setup: 'FT.CREATE i PREFIX 1 h: SCHEMA n NUMERIC kind TAG title TEXT',
+  data: ['HSET h:# n # kind k@ title "a few words to find" [f% value]'],
+  cases: [
+    'FT.SEARCH i "@n:[0 9]" SORTBY n',
+    'FT.SEARCH i word',
+    'FT.AGGREGATE i * GROUPBY 1 "@kind" REDUCE COUNT 0',
+    'FT.INFO i',
+  ].map((call) => ({ call, isSingle: true })),
+};
+
 const COUNT = "local n for i = 1, ARGV[1] do n = redis.call('HINCRBY', KEYS[1], 'f' .. i % 8, 1) end return n";
 const READ = "local t = {} for i = 1, ARGV[1] do t[i] = redis.call('HGET', KEYS[1], 'f' .. i % 8) end return t";
 const SUM = 'local s = 0 for i = 1, 10 * ARGV[1] do s = s + i % 7 end return s';
@@ -335,6 +350,7 @@ export const SUITES: readonly Suite[] = [
   places,
   streams,
   documents,
+  searches,
   scripts,
 ];
 

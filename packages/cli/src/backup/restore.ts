@@ -1,4 +1,4 @@
-/** `torc backup restore`: checks the target, sets its layouts, and writes keys, levels, libraries and users. */
+/** `torc backup restore`: checks the target, sets its layouts, and writes keys, settings and users. */
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import type { DatabaseStatus } from '@torc/server/status';
@@ -14,6 +14,7 @@ import { IncrementalLayerReader } from './layer.ts';
 import type { Manifest, BackedUpPartition } from './manifest.ts';
 import { type NodeConnections, retryOnTransientBackupError } from './node-connections.ts';
 import { PartitionRestorer } from './partition-restorer.ts';
+import { restoreIndexes } from './restore-indexes.ts';
 import { restoreLevels } from './restore-levels.ts';
 
 const SHARES_AT_ONCE = 8;
@@ -33,7 +34,7 @@ export interface RestoreReport {
   /** The keys of the backup in the restored databases, including any that were kept or have expired. */
   readonly keys: number;
   /** The parts of the target that differ from the backup, and were not changed. */
-  readonly kept: { layouts: readonly number[]; libraries: readonly string[]; users: readonly string[] };
+  readonly kept: { layouts: readonly number[] } & Record<'indexes' | 'libraries' | 'users', readonly string[]>;
   /** The data that the target has evicted, or cannot hold. If there is any, the restore has failed. */
   readonly problems: readonly string[];
   readonly notes: readonly string[];
@@ -92,13 +93,14 @@ export class BackupRestorer {
     const budgets = await BudgetWatch.start({ ask: () => link.budgets(), note: (line) => notes.push(line), replaces });
     // The target's key counts are estimates, so even a target that seems empty keeps any key that it has.
     const job = { link, archive: this.#archive, databases, keepsExisting: !replaces, problems, onDone };
-    const kept: RestoreReport['kept'] = { layouts, libraries: [], users: [] };
+    const kept: RestoreReport['kept'] = { layouts, indexes: [], libraries: [], users: [] };
     try {
       await this.#announce(plan, Math.floor(this.#manifest.startedMs));
       await inParallel(this.shares, SHARES_AT_ONCE, (share) => new PartitionRestorer(job, share).run(plan));
       // This precedes the users, whose passwords may lock this connection out.
       for (const problem of await budgets.finish(filled, () => this.#measure())) problems.add(problem);
       notes.push(...(await retryOnTransientBackupError(() => restoreLevels(link, this.#databases, replaces))));
+      kept.indexes = await retryOnTransientBackupError(() => restoreIndexes(link, this.#databases, replaces));
       if (chosen === undefined)
         kept.libraries = await retryOnTransientBackupError(() => restoreFunctionLibraries(link, libraries, replaces));
       await this.#announce(await retryOnTransientBackupError(() => link.plan()), 0);

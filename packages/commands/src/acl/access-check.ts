@@ -2,7 +2,7 @@
  * Checks ACL permissions on the coordinator, before a command is queued or forwarded, so leaders check only the
  * commands that scripts call. EXEC checks the whole queue again, because the rules may have changed in the meantime.
  */
-import { latin1Text } from '@torc/base/bytes';
+import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import type { Call } from '../call.ts';
 import type { Command } from '../command.ts';
 import type { Session } from '../session.ts';
@@ -13,6 +13,8 @@ import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION } from './user.ts';
 
 /** ACL LOG truncates a key or channel to this length. */
 const LOGGED_KEY_BYTES = 256;
+
+const NO_AUTH = 'NOAUTH Authentication required.';
 
 export const PROTECTED_MODE_PROBLEM =
   'Torc is running in protected mode: clients on other machines must log in as a user that has a password. Set one over the loopback interface, with CONFIG SET requirepass or ACL SETUSER, or restart the node with --protected-mode no';
@@ -51,11 +53,40 @@ export function checkAndLogDenial(
   return denial;
 }
 
+/**
+ * Like `permissionErrorOf`, for a command whose key prefixes are not among its arguments. The user needs `access` to
+ * every key that begins with one of them. `firstArgument` and the prefixes are byte strings.
+ */
+export function prefixPermissionErrorOf(
+  { db, server, session }: Call,
+  [command, firstArgument]: readonly [string, string],
+  prefixes: readonly string[],
+  access: number,
+): string | undefined {
+  if (!session.needsAclCheck) return undefined;
+  if (session.account === undefined) return NO_AUTH;
+  let end = 0;
+  const needs: RequiredPermissions = {
+    command,
+    firstArgument: () => firstArgument.toLowerCase(),
+    databases: [db],
+    bytes: latin1Bytes(prefixes.join('')),
+    keys: prefixes.map(({ length }) => ({ start: end, end: (end += length), access, isPrefix: true })),
+    everyKey: 0,
+    channels: [],
+  };
+  const denial = session.account.rights.denial(needs);
+  if (denial === undefined) return undefined;
+  server.onDenied(session, denial.reason, deniedObject(denial, needs), command);
+  const verb = access === KEY_READ_PERMISSION ? 'read' : 'read and write';
+  return `NOPERM this user has no permissions to ${verb} every key with the prefixes of this index`;
+}
+
 function refusalOf(call: Call, command: Command, db: number): string | undefined {
   const { args, session } = call;
   if (session.account?.rights.hasAllButChannels === true && command.channels === undefined) return undefined;
   if (command.flags.includes('no_auth')) return undefined;
-  if (session.account === undefined) return session.isDenied ? denyClient(session) : 'NOAUTH Authentication required.';
+  if (session.account === undefined) return session.isDenied ? denyClient(session) : NO_AUTH;
   const denial = checkAndLogDenial(call, session.account, command, db);
   if (denial === undefined) return undefined;
   const lacksEveryKey = denial.reason === 'key' && denial.key === undefined;

@@ -12,6 +12,7 @@ import type { Call } from '../call.ts';
 import { TorcLimitError } from '../errors.ts';
 import { renderError, type ReplyRenderer } from '../render.ts';
 import {
+  dropIndexesAfterFlush,
   dropsHints,
   FLUSH_IN_DOUBT,
   FLUSH_INCOMPLETE,
@@ -113,7 +114,7 @@ async function flushLocally(call: Call, dbs: readonly number[]): Promise<ReplyRe
     throw new Refusal('disk-full', 'the disk was temporarily full: some keys may not have been deleted; flush again');
   }
   if (!isComplete) return renderError(`UNAVAILABLE the flush was interrupted; ${FLUSH_INCOMPLETE}`);
-  return (reply) => reply.ok();
+  return call.ringHost === undefined ? dropIndexesAfterFlush(call, dbs) : (reply) => reply.ok();
 }
 
 /** Whether the arguments from index `first` on are none, ASYNC or SYNC. */

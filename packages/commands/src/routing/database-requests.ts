@@ -28,6 +28,9 @@ const BUCKETS_AT_ONCE = 4;
 
 export const FLUSH_INCOMPLETE = 'some keys may not have been deleted: flush again';
 
+const INDEXES_NOT_DROPPED =
+  'UNKNOWN the keys were deleted, but a majority of the nodes has not dropped the search indexes: flush again';
+
 /** The argument with which a node asks a leader to write flush marks. Clients cannot use it. */
 export const FLUSH_MARKS = 'marks';
 
@@ -89,7 +92,14 @@ export async function flushOnRing(call: Call, ringHost: RingAccess, dbs: readonl
   if (mayHaveHints) await ringHost.ring.mayHaveHints();
   // As in Redis, a flush resets every tracking client, whichever keys it has read.
   call.node.keyChanges.reset('flush');
-  return (reply) => reply.ok();
+  return dropIndexesAfterFlush(call, dbs);
+}
+
+/** Ends a flush on the client's node. As in Redis, the databases lose their search indexes. */
+export async function dropIndexesAfterFlush({ node }: Call, dbs: readonly number[]): Promise<ReplyRenderer> {
+  const hasIndexes = dbs.some((db) => node.indexes.of(db).length > 0);
+  const failure = hasIndexes ? await node.indexes.drop(({ db }) => dbs.includes(db)) : undefined;
+  return failure === undefined ? (reply) => reply.ok() : renderError(INDEXES_NOT_DROPPED);
 }
 
 export function dropsHints({ node, ringHost }: Call): boolean {

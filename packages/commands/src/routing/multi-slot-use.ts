@@ -63,7 +63,8 @@ function recordCommand(call: Call, command: Command): void {
   const { args, db, node } = call;
   // WATCH matters only as part of its transaction.
   if (command.skipsQueue === true || !mayHaveSeveralKeys(command, args) || call.origin.isWoken) return;
-  if (haveOneTagPrefix(command, args) || !call.isUnsharded(db)) return;
+  // Torc's own senders of an internal command divide its keys according to the layout.
+  if (command.isInternal || haveOneTagPrefix(command, args) || !call.isUnsharded(db)) return;
   const { differing } = new SlotComparison().addKeys(command, args);
   if (differing === undefined) return;
   // A flush deletes these keys itself, and works in both layouts.

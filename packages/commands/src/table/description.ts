@@ -6,7 +6,7 @@ import { parseSyntax, type SyntaxArgument } from './syntax.ts';
 /** Redis's ACL categories, in Redis's order. Some of them contain no Torc commands. */
 export const CATEGORIES: readonly string[] = [
   'keyspace read write set sortedset list hash string bitmap hyperloglog geo stream pubsub',
-  'admin fast slow blocking dangerous connection transaction scripting json',
+  'admin fast slow blocking dangerous connection transaction scripting json search',
 ].flatMap((names) => names.split(' '));
 
 /** The command's declared ACL categories, and those that its flags imply. */

@@ -77,6 +77,7 @@ const GROUP_CATEGORIES: Record<CommandGroup, readonly AclCategory[]> = {
   list: ['list'],
   pubsub: [],
   scripting: ['scripting'],
+  search: ['search'],
   server: [],
   set: ['set'],
   'sorted-set': ['sortedset'],

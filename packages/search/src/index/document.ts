@@ -8,8 +8,7 @@ import { JsonText, type Kind } from '@torc/json/text';
 import { quoted, refuse } from '../errors.ts';
 import { numberIn, type Value } from '../values.ts';
 
-/** `JSONSTRING` indexes string keys that hold JSON, as the library's views write them. */
-export const SOURCES = ['HASH', 'JSON', 'JSONSTRING'] as const;
+export const SOURCES = ['HASH', 'JSON'] as const;
 export type Source = (typeof SOURCES)[number];
 
 /** An expiry of 0 means none. */

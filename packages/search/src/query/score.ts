@@ -26,7 +26,12 @@ const K1 = 1.2;
 const B = 0.75;
 
 export function plansToCount(filter: Clause): Plan[] {
-  return scoredLeaves(filter).map((leaf) => planOf({ ...leaf, fields: leaf.scoredFields }));
+  return leavesToCount(filter).map(planOf);
+}
+
+/** The clauses whose rarity affects a score. */
+export function leavesToCount(filter: Clause): Leaf[] {
+  return scoredLeaves(filter).map((leaf) => ({ ...leaf, fields: leaf.scoredFields }));
 }
 
 export class Scorer {

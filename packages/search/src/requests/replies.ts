@@ -12,12 +12,15 @@ import { type Value, valueText } from '../values.ts';
 import type { AggregateRequest } from './aggregate.ts';
 import type { SearchRequest } from './search.ts';
 
-/** `documentOf` returns the document of a winner. It is called only if the request has columns. */
+/** The properties of a hit, by name. */
+export type HitContent = ReadonlyMap<string, Value>;
+
+/** `contentFor` returns a winner's `contentOfHit`. It is called only if the request has columns. */
 export function* writeSearchReply(
   reply: ReplyBuffer,
   request: SearchRequest,
   { count, records }: Results,
-  documentOf: (name: string) => Document,
+  contentFor: (record: ResultRecord) => HitContent,
 ): Steps {
   const { columns, withScores, withSortKeys, sortSlot, hasTextSortKey } = request;
   const partCount = 1 + Number(withScores) + Number(withSortKeys) + Number(columns !== undefined);
@@ -34,7 +37,7 @@ export function* writeSearchReply(
       label(reply, 'sortkey');
       writeValue(reply, sortKeyText(sortSlot === undefined ? undefined : record[sortSlot], hasTextSortKey));
     }
-    if (columns !== undefined) writeProperties(reply, contentOfHit(request, record, documentOf(name)));
+    if (columns !== undefined) writeProperties(reply, contentFor(record));
   });
 }
 
@@ -84,11 +87,12 @@ function* writeResults(
   writeEmptyList(reply, 'warning');
 }
 
-function contentOfHit(
+/** Throws a `JsonLimitError` if a path selects or scans too much. */
+export function contentOfHit(
   { columns, returnsAll }: SearchRequest,
   record: ResultRecord,
   document: Document,
-): Map<string, Value> {
+): HitContent {
   const content = new Map<string, Value>();
   for (const column of columns ?? []) {
     content.set(column.name, 'slot' in column ? record[column.slot] : textOf(firstItemAt(document, column.location)));

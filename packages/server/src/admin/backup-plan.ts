@@ -16,6 +16,8 @@ export interface BackupPlanDatabase extends Pick<DatabaseStatus, 'levels'> {
   readonly layout: ShardingLayout | null;
   /** An estimate. */
   readonly keys: number;
+  /** The search indexes, if there are any. In their strings, each character stands for one byte. */
+  readonly indexes?: readonly { readonly name: string; readonly args: readonly string[] }[];
 }
 
 export interface ClientAddress {
@@ -128,9 +130,11 @@ function clientAddressOf(host: ServerRingAccess, actor: number, isTls: boolean):
 }
 
 function plannedDatabase(
-  { buckets }: TorcNode,
+  { buckets, indexes: catalog }: TorcNode,
   { db, name, layout, keys, levels }: DatabaseStatus,
 ): BackupPlanDatabase {
   const conflict = buckets.find((bucket) => bucket.db === db)?.conflict ?? 'latest';
-  return { db, name, conflict, layout, keys: keys ?? 0, ...(levels && { levels }) };
+  const indexes = catalog.of(db).map((index) => ({ name: index.name, args: index.args }));
+  const settings = { ...(levels && { levels }), ...(indexes.length > 0 && { indexes }) };
+  return { db, name, conflict, layout, keys: keys ?? 0, ...settings };
 }

@@ -6,9 +6,12 @@ import { randomUUID } from 'node:crypto';
 import { CodecError, Refusal } from '@torc/base/errors';
 import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
 import { KEY_READ_PERMISSION, KEY_WRITE_PERMISSION } from '@torc/commands/acl/user';
-import { SYNTAX_ERROR } from '@torc/commands/args';
+import { argTexts, SYNTAX_ERROR } from '@torc/commands/args';
 import type { Call } from '@torc/commands/call';
 import { CommandAborted } from '@torc/commands/errors';
+import { defineAsyncCommandHandlers } from '@torc/commands/keys/walk';
+import { renderError } from '@torc/commands/render';
+import { restoreIndex } from '@torc/commands/search/index-commands';
 import { memberOf } from '@torc/control/member';
 import { EngineKey } from '@torc/storage/key';
 import { STATE_LAST_BACKUP_MS, STATE_STORE_ID } from '@torc/storage/state-variable-ids';
@@ -128,6 +131,18 @@ export const torcBackupCommand: ServerContainerCommand = {
         if (!noteRestore(call.node.engine, { backupMs, databases, sinceMs })) throw diskFull();
         call.reply.ok();
       },
+    },
+    index: {
+      since: '0.7.0',
+      writes: true,
+      everyKeyAccess: KEY_WRITE_PERMISSION,
+      summary: 'Creates or replaces a search index of a database, from the arguments of FT.CREATE.',
+      syntax: 'db:integer index definition ...',
+      ...defineAsyncCommandHandlers(async (call) => {
+        const db = call.database(2);
+        const [name = '', ...args] = argTexts(call.args, 3);
+        return typeof db === 'string' ? renderError(db) : restoreIndex(call, { db, name, args });
+      }),
     },
     restore: {
       writes: true,

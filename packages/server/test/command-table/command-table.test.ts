@@ -60,7 +60,7 @@ describe('the command table', () => {
     test(`${row.name} has a valid name, syntax, flags and key specifications`, () => {
       const [first, last, step] = row.keys;
       assert.equal(COMMANDS.findByFullName(row.name.toUpperCase()), row);
-      assert.match(row.name, /^(torc\.|json\.)?[a-z_]+(\|[a-z-]+)?$/);
+      assert.match(row.name, /^(torc\.|json\.|ft\.)?[a-z_]+(\|[a-z-]+)?$/);
       assert.match(row.since, /^\d+\.\d+\.\d+$/);
       for (const argument of parseSyntax(row.syntax)) assert.notEqual(argument.name, '');
       for (const type of typesOf(parseSyntax(row.syntax))) assert.ok(KNOWN.types.includes(type), type);

@@ -33,7 +33,7 @@ describe('the error for an unknown command', () => {
   });
 
   test("adds advice for the commands of Redis's modules, after the text that clients match", () => {
-    for (const name of ['ft._list', 'Bf.Add', 'TS.ADD'])
+    for (const name of ['cf.add', 'Bf.Add', 'TS.ADD'])
       assert.ok(
         told(name, 'k').startsWith(`ERR unknown command '${name}', with args beginning with: 'k'; Torc has no `),
       );

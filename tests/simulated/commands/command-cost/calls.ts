@@ -67,7 +67,7 @@ export const WHOLE_VALUE_COMMANDS: readonly string[] = `
   eval eval_ro evalsha evalsha_ro fcall fcall_ro
   json.arrappend json.arrindex json.arrinsert json.arrlen json.arrpop json.arrtrim json.clear json.debug|memory json.del
   json.forget json.get json.merge json.mget json.mset json.numincrby json.nummultby json.objkeys json.objlen json.resp
-  json.set json.strappend json.strlen json.toggle json.type
+  json.set json.strappend json.strlen json.toggle json.type torc.documents
 `
   .trim()
   .split(/\s+/);

@@ -204,6 +204,18 @@ const groups: Suite = {
   cases: ['XINFO GROUPS big', 'XINFO CONSUMERS big g1', 'XPENDING big g1', 'XDELEX copy DELREF IDS 1 1-0'],
 };
 
+const searches: Suite = {
+  data: ['FT.CREATE i PREFIX 1 d: SCHEMA n NUMERIC t TEXT', '[HSET d:# n # t word#]', 'HSET big [f# v]'],
+  cases: [
+    'FT.SEARCH i word* WITHSCORES LIMIT 0 $n',
+    'FT.AGGREGATE i * GROUPBY 1 @n REDUCE COUNT 0',
+    'FT.INFO i',
+    'TORC.DOCUMENTS 1 big HASH',
+    'TORC.DOCUMENTS $n [none#] JSON',
+    ...replying('OK', 'FT.DROPINDEX i DD'),
+  ],
+};
+
 const documents: Suite = {
   data: [
     'JSON.SET big $ {"n":[],"s":[],"b":[],"o":[]}',
@@ -240,6 +252,7 @@ export const SUITES: Readonly<Record<string, Suite>> = {
   streams,
   groups,
   documents,
+  searches,
 };
 
 const names = (text: string): string[] => text.trim().split(/\s+/);
@@ -278,7 +291,7 @@ export const DATA_INDEPENDENT_COMMANDS: readonly string[] = names(`
   torc.replicas torc.budgets torc.quiesce torc.status torc.topology torc.voters unwatch wait
   client|caching client|getredir client|trackinginfo
   sentinel|ckquorum sentinel|get-master-addr-by-name sentinel|master sentinel|masters sentinel|myid sentinel|replicas
-  sentinel|sentinels sentinel|slaves torc.slots torc.backup|restoring
+  sentinel|sentinels sentinel|slaves torc.slots torc.backup|restoring torc.backup|index ft._list ft.create
 `);
 
 /** Commands that start paced background work, or read one page of it, and wait for the result. */

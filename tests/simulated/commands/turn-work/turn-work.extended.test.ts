@@ -187,8 +187,8 @@ function commandOf({ call }: Case): Command {
 }
 
 /** A command with asynchronous work, such as KEYS, cannot be nested. */
-function formsOf({ begin, coversDatabase, runsInScripts }: Command): Form[] {
-  if (begin !== undefined && coversDatabase !== true) return ['alone'];
+function formsOf({ begin, coversDatabase, flags, runsInScripts }: Command): Form[] {
+  if (flags.includes('no_multi') || (begin !== undefined && coversDatabase !== true)) return ['alone'];
   return runsInScripts ? ['alone', 'in MULTI', 'in a script'] : ['alone', 'in MULTI'];
 }
 

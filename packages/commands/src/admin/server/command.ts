@@ -172,7 +172,8 @@ function parse(call: AdminCall): ((row: Command) => boolean) | undefined {
   const { args } = call;
   if (args.count !== 5 || !call.isWord(2, 'filterby')) return undefined;
   const text = call.text(4).toLowerCase();
-  if (call.isWord(3, 'module')) return ({ group }) => text === 'rejson' && group === 'json';
+  if (call.isWord(3, 'module'))
+    return ({ group }) => (text === 'rejson' && group === 'json') || (text === 'search' && group === 'search');
   if (call.isWord(3, 'aclcat')) return (row) => categoriesOf(row).includes(text);
   if (!call.isWord(3, 'pattern')) return undefined;
   const glob = new Glob(asciiBytes(text));
