@@ -93,6 +93,7 @@ for (const { kind, variables, needed, salvaged, ignored } of NODES) {
       using client = await RawRespClient.connect(port);
       await client.command('FUNCTION', 'LOAD', "#!lua name=a\nredis.register_function('f', function() end)");
       await client.command('TORC.DB', 'LEVELS', '1', 'WRITE', 'strict');
+      await client.command('FT.CREATE', 'i', 'SCHEMA', 't', 'TAG');
       for (const line of ['MSETNX a 1 b 2', 'ACL SETUSER app', 'CONFIG SET maxmemory 1gb', 'SAVE'])
         await client.command(...line.split(' '));
       await server.close();

@@ -24,6 +24,9 @@ const [SHARDED, UNSHARDED] = [0, 2];
 const NOT_RUN =
   /^(shutdown|(bg)?save|quit|monitor|client\|(kill|pause|reply)|torc\.(backup|db|change|join|quiesce)(\|.*)?)$/;
 
+/** A search divides this command's keys by the layout, so no client depends on its verdict. */
+const NOT_RECORDED = 'torc.documents';
+
 /** Calls that are routed differently from their command's example, usually because they have more keys. */
 const MORE_CALLS: readonly string[] = [
   'XREAD BLOCK 1 STREAMS a b 0 0',
@@ -157,7 +160,9 @@ async function compare(ring: SimRing, id: string, setup: readonly string[], requ
 test('the verdict of every command matches its execution in a sharded database', async () => {
   const buckets = DEFAULT_BUCKETS.slice(0, 3);
   const ring = await SimRing.start({ buckets, unsharded: [1, UNSHARDED], partitionBits: 1, hasFixedLatency: true });
-  const commands = COMMANDS.rows.flatMap((row) => row.subcommands ?? [row]).filter(({ name }) => !NOT_RUN.test(name));
+  const commands = COMMANDS.rows
+    .flatMap((row) => row.subcommands ?? [row])
+    .filter(({ name }) => name !== NOT_RECORDED && !NOT_RUN.test(name));
   const cases = [...commands.flatMap(casesOf), ...MORE_CALLS.map((call) => ({ setup: [], call }))];
   const wrong: string[] = [];
   let [runCount, failureCount, slowerCount] = [0, 0, 0];
