@@ -9,6 +9,14 @@ export const MAX_DIMENSIONS = 32_768;
 export const MAX_DEFINITION_BYTES: number = 64 * 1024;
 /** A larger row is stored as a pending row. */
 export const MAX_ROW_BYTES: number = 1024 * 1024;
+/** A row that a search derives for itself may be larger than a stored one. */
+export const MAX_DERIVED_ROW_BYTES: number = 64 * 1024 * 1024;
+/** Testing and scoring a row cannot pause. Reading one entry is a step, and testing it with a pattern several. */
+export const MAX_ROW_STEPS: number = 2 ** 25;
+/** Maximum number of matching words in one row that TF-IDF sorts by position. */
+export const MAX_SCORED_POSITIONS: number = 2 ** 20;
+/** Converting a word, tag or sort value to lower case cannot pause, and is slow unless it is ASCII. */
+export const MAX_FOLDED_BYTES: number = 1024 * 1024;
 /** A longer term is truncated, which only adds candidates. */
 export const MAX_TERM_BYTES = 128;
 

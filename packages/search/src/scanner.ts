@@ -8,15 +8,21 @@ import { MAX_CLAUSES, MAX_NESTING, MAX_QUERY_BYTES } from './limits.ts';
 
 export type Parameters = ReadonlyMap<string, string>;
 
+/** What has been counted against the limits. The expressions of one aggregation share it. */
+export interface Usage {
+  sizeBytes: number;
+  clauseCount: number;
+}
+
 export class Scanner {
   readonly text: string;
   at = 0;
   readonly #parameters: Parameters;
-  #sizeBytes = 0;
-  #clauseCount = 0;
+  readonly #usage: Usage;
   #depth = 0;
 
-  constructor(text: string, parameters: Parameters) {
+  constructor(text: string, parameters: Parameters, usage: Usage = { sizeBytes: 0, clauseCount: 0 }) {
+    this.#usage = usage;
     this.text = text;
     this.#parameters = parameters;
     this.#countBytes(text);
@@ -80,8 +86,8 @@ export class Scanner {
   }
 
   countClause(): void {
-    this.#clauseCount += 1;
-    if (this.#clauseCount > MAX_CLAUSES) refuse(`the query or expression has more than ${MAX_CLAUSES} clauses`);
+    this.#usage.clauseCount += 1;
+    if (this.#usage.clauseCount > MAX_CLAUSES) refuse(`the query or expression has more than ${MAX_CLAUSES} clauses`);
   }
 
   nested<Result>(parse: () => Result): Result {
@@ -98,8 +104,8 @@ export class Scanner {
   }
 
   #countBytes(text: string): void {
-    this.#sizeBytes += text.length;
-    if (this.#sizeBytes > MAX_QUERY_BYTES) {
+    this.#usage.sizeBytes += text.length;
+    if (this.#usage.sizeBytes > MAX_QUERY_BYTES) {
       refuse(`the query or expression exceeds ${MAX_QUERY_BYTES} bytes with its parameters`);
     }
   }

@@ -159,3 +159,47 @@ test('siblings, too many indexes and a path that selects too much are errors', a
   const replies = await ask(...Array.from({ length: 1024 }, (_, n) => `FT.CREATE i${n} SCHEMA t TAG`));
   assert.deepEqual(replies.slice(-2), ['OK', '-ERR there may be at most 1024 indexes: drop some']);
 });
+
+test('requests that multiply a large document are refused, and the node serves on', async () => {
+  const ask = (await SimRing.start()).pipeline('n1');
+  const repeated = (count: number, text: (n: number) => string, separator = ' '): string =>
+    Array.from({ length: count }, (_, n) => text(n)).join(separator);
+  await ask(
+    `EVAL "redis.call('hset',KEYS[1],'body',string.rep('w ',500000))" 1 a:1`,
+    `EVAL "redis.call('hset',KEYS[1],'body',string.rep(ARGV[1],600000))" 1 b:1 "\\xd0\\x96"`,
+    'FT.CREATE text PREFIX 1 a: SCHEMA body TEXT',
+    'FT.CREATE bare PREFIX 1 a: SCHEMA body TEXT NOINDEX',
+    `FT.CREATE wide PREFIX 1 a: SCHEMA ${repeated(100, (n) => `body AS f${n} TAG SORTABLE UNF NOINDEX`)}`,
+    'FT.CREATE folded PREFIX 1 b: SCHEMA body TAG',
+  );
+  const copies = repeated(100, (n) => `body AS a${n}`);
+  for (const [command, error] of [
+    [`FT.AGGREGATE bare * GROUPBY 1000 ${repeated(1000, () => '@body')}`, /the results exceed/],
+    [`FT.SEARCH bare * RETURN 300 ${copies}`, /the results exceed/],
+    [`FT.AGGREGATE bare * LOAD 300 ${copies}`, /the results exceed/],
+    [`FT.SEARCH text "(${repeated(4, () => 'w', '|')}) w" SCORER TFIDF`, /too many matching words/],
+    [`FT.SEARCH text ${repeated(200, (n) => `absent${n}`, '|')}`, /too long for this query/],
+    ['FT.INFO wide', /the indexed fields of `a:1` exceed/],
+    ['FT.INFO folded', /not ASCII exceeds/],
+    [`FT.AGGREGATE bare * ${repeated(5, () => `FILTER ${repeated(1000, () => '1', '+')}`)}`, /4096 clauses/],
+    [
+      `FT.AGGREGATE bare * ${repeated(4, (m) => `LOAD 900 ${repeated(300, (n) => `__key AS k${m}x${n}`)}`)}`,
+      /1024 prop/,
+    ],
+  ] as const) {
+    assert.match(String((await ask(command))[0]), error);
+  }
+  assert.deepEqual(await ask('FT.SEARCH text w NOCONTENT'), [[1, 'a:1']]);
+});
+
+test('more searches than a node runs at a time are all answered', async () => {
+  const ring = await SimRing.start();
+  await fill(ring.pipeline('n1'), 100);
+  const replies: string[] = [];
+  for (let n = 0; n < 30; n += 1) {
+    const socket = ring.openSocket('n2', (bytes) => replies.push(Buffer.from(bytes).toString()));
+    socket.receive(Buffer.from(`${COUNT}\r\n`));
+  }
+  await ring.world.pass(2000);
+  assert.deepEqual(replies, new Array<string>(30).fill('*1\r\n:100\r\n'));
+});

@@ -92,6 +92,8 @@ export async function flushOnRing(call: Call, ringHost: RingAccess, dbs: readonl
   if (mayHaveHints) await ringHost.ring.mayHaveHints();
   // As in Redis, a flush resets every tracking client, whichever keys it has read.
   call.node.keyChanges.reset('flush');
+  // This member may have missed the creation of an index.
+  await call.node.indexes.refresh();
   return dropIndexesAfterFlush(call, dbs);
 }
 

@@ -2,10 +2,12 @@
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
 import type { Steps } from '@torc/json/steps';
+import { quoted, refuse } from '@torc/search/errors';
 import type { Location } from '@torc/search/index/document';
-import { Row } from '@torc/search/index/row';
+import { PENDING_ROW, Row } from '@torc/search/index/row';
 import { buildRow } from '@torc/search/index/row-builder';
 import type { Schema } from '@torc/search/index/schema';
+import { MAX_DERIVED_ROW_BYTES } from '@torc/search/limits';
 import type { Command } from '../command.ts';
 import { groupKeysByHashRange, runOnKeys } from '../routing/key-commands.ts';
 import { bulkStringOf } from '../routing/reply-parsing.ts';
@@ -86,9 +88,10 @@ export class DocumentReader {
       if (key === undefined) throw new CodecError('a reply has more documents than keys');
       count += 1;
       if (stored === undefined) continue;
-      const row = new Row(yield* buildRow(this.#schema, stored.document, Number.POSITIVE_INFINITY));
       const { stamp, document, sizeBytes } = stored;
-      visit({ name: latin1Text(key), stamp, document, sizeBytes, row });
+      const [name, row] = [latin1Text(key), yield* buildRow(this.#schema, document, MAX_DERIVED_ROW_BYTES)];
+      if (row === PENDING_ROW) refuse(`the indexed fields of ${quoted(name)} exceed ${MAX_DERIVED_ROW_BYTES} bytes`);
+      visit({ name, stamp, document, sizeBytes, row: new Row(row) });
       yield;
     }
     return count;

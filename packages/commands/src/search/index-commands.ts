@@ -85,7 +85,8 @@ const ftDropindex = defineSearchCommand(
     if (deletes) {
       requireAccess(search, schema, KEY_READ_PERMISSION | KEY_WRITE_PERMISSION);
       // The definition goes last, so that the command can be repeated after a failure.
-      await call.node.whileOpen(deleteDocuments(new SearchRun(call), schema));
+      const run = new SearchRun(call);
+      await run.within(() => deleteDocuments(run, schema));
     }
     abortOnQuorumFailure(await call.node.indexes.drop(({ id }) => id === definition.id));
     return renderOk;
@@ -106,7 +107,12 @@ function deleteDocuments(run: SearchRun, schema: Schema): Promise<void> {
     await reader.read(page, ({ name, row }) => {
       if (!row.hasFailed) keys.push(latin1Bytes(name));
     });
-    while (keys.length > 0) await Promise.all(keys.splice(-DELETES_AT_ONCE).map(remove));
+    while (keys.length > 0) {
+      const removals = keys.splice(-DELETES_AT_ONCE).map(remove);
+      // No delete may follow the reply that reports another's failure.
+      await Promise.allSettled(removals);
+      await Promise.all(removals);
+    }
   });
 }
 
@@ -120,7 +126,7 @@ const ftInfo = defineSearchCommand(
   async (search) => {
     const { schema } = await openIndex(search, UNKNOWN_INDEX);
     const run = new SearchRun(search.call);
-    const counts = await run.within(countDocuments(run, schema));
+    const counts = await run.within(() => countDocuments(run, schema));
     return (reply) => writeInfoReply(reply, search.name, schema, counts);
   },
 );

@@ -35,7 +35,7 @@ const ftSearch = defineSearchCommand(
     const { schema } = await openIndex(search, noSuchIndex(search.name));
     const request = parseSearch(schema, search.args);
     const run = new SearchRun(search.call, request.timeoutMs);
-    return run.within(runSearch(run, request));
+    return run.within(() => runSearch(run, request));
   },
 );
 
@@ -108,7 +108,7 @@ const ftAggregate = defineSearchCommand(
     const { schema } = await openIndex(search, noSuchIndex(search.name));
     const request = parseAggregate(schema, search.args);
     const run = new SearchRun(search.call, request.timeoutMs);
-    return run.within(runAggregation(run, request));
+    return run.within(() => runAggregation(run, request));
   },
 );
 

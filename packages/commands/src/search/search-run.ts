@@ -7,6 +7,7 @@ import type { Steps } from '@torc/json/steps';
 import { MAX_TIMEOUT_MS } from '@torc/search/limits';
 import type { Call } from '../call.ts';
 import { abortCommand, CommandAborted } from '../errors.ts';
+import { admitSearch } from './admission.ts';
 
 /** A slice ends after this time, or after this many steps, which the simulator can reproduce. */
 const SLICE_MS = 1;
@@ -29,12 +30,20 @@ export class SearchRun {
     this.#beginSlice();
   }
 
-  /** Settles like `work`, but rejects at the time limit even if the work is waiting for another node. */
-  async within<Result>(work: Promise<Result>): Promise<Result> {
+  /**
+   * Runs `work` when the node has room for another search. Settles like it, but rejects at the time limit even if the
+   * work is waiting for another node.
+   */
+  async within<Result>(work: () => Promise<Result>): Promise<Result> {
+    const { node, server } = this.call;
     const { promise: timeout, reject } = Promise.withResolvers<never>();
-    const timer = this.call.server.clock.setTimer(this.#timeoutMs, () => reject(this.#timeoutError()));
+    const timer = server.clock.setTimer(this.#timeoutMs, () => reject(this.#timeoutError()));
+    const admitted = admitSearch(node, () => {
+      this.check();
+      return work();
+    });
     try {
-      return await Promise.race([this.call.node.whileOpen(work), timeout]);
+      return await Promise.race([node.whileOpen(admitted), timeout]);
     } finally {
       this.#isOver = true;
       timer.cancel();

@@ -1,7 +1,6 @@
 /** Derives a document's row from the schema of an index. */
 import { latin1Text } from '@torc/base/bytes';
 import { isValidPosition } from '@torc/base/geo/geohash';
-import { JsonLimitError } from '@torc/json/limits';
 import { STEP_BYTES, type Steps } from '@torc/json/steps';
 import { MAX_ROW_BYTES } from '../limits.ts';
 import { numberIn } from '../values.ts';
@@ -36,7 +35,7 @@ type Indexing = Steps<boolean>;
 
 /**
  * Returns the row, or `PENDING_ROW` if it would exceed `maxBytes`. It yields after every few hundred words, so a caller
- * can pause or abandon it. The document must not change meanwhile.
+ * can pause or abandon it. The document must not change meanwhile. Throws if a path or a value exceeds a limit.
  */
 export function* buildRow(schema: Schema, document: Document, maxBytes: number = MAX_ROW_BYTES): Steps<Uint8Array> {
   const fields = [...schema.fields.values()].sort((a, b) => Number(a.type === 'VECTOR') - Number(b.type === 'VECTOR'));
@@ -70,15 +69,10 @@ class RowBuilder {
   }
 
   *addFields(document: Document, fields: readonly Field[]): Indexing {
-    try {
-      for (const field of fields) {
-        if (!(yield* this.#addField(field, yield* itemsAt(document, field.location)))) return false;
-      }
-      return true;
-    } catch (error) {
-      if (!(error instanceof JsonLimitError)) throw error;
-      return false;
+    for (const field of fields) {
+      if (!(yield* this.#addField(field, yield* itemsAt(document, field.location)))) return false;
     }
+    return true;
   }
 
   *#addField(field: Field, selected: readonly Item[]): Indexing {

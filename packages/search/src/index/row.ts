@@ -12,6 +12,8 @@
 import { ByteWriter } from '@torc/base/byte-writer';
 import { latin1Text, readF64, readU32, readU53, writeF64, writeLatin1, writeU32, writeU53 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
+import { refuse } from '../errors.ts';
+import { MAX_ROW_STEPS } from '../limits.ts';
 
 /** A word or a tag. */
 export const WORD = 1;
@@ -61,6 +63,7 @@ export class Row implements RowHeader {
   readonly #rowStart: number;
   readonly #rowEnd: number;
   #sectionEnd = 0;
+  #stepCount = 0;
 
   constructor(bytes: Uint8Array, start = 0, end: number = bytes.length) {
     if (end - start < HEADER_BYTES || bytes[start] !== VERSION) throw new CodecError('a search row has a bad header');
@@ -103,6 +106,7 @@ export class Row implements RowHeader {
     const { bytes } = this;
     let at = this.end;
     if (at >= this.#sectionEnd) return false;
+    this.countSteps(1);
     this.kind = bytes[at] as number;
     let size = 0;
     for (let scale = 1, byte = 0x80; byte > 0x7f; scale *= 0x80) {
@@ -114,6 +118,12 @@ export class Row implements RowHeader {
     this.end = this.start + size;
     if (!(this.end <= this.#sectionEnd)) throw new CodecError('an entry of a search row exceeds its section');
     return true;
+  }
+
+  /** Bounds the work on this row. Each request needs its own `Row`. */
+  countSteps(count: number): void {
+    this.#stepCount += count;
+    if (this.#stepCount > MAX_ROW_STEPS) refuse('a document is too long for this query: use fewer words or patterns');
   }
 
   /** Returns the bytes of the current entry. */

@@ -5,6 +5,8 @@
 import { fallbackOn } from '@torc/base/errors';
 // @ts-expect-error The package has no type declarations.
 import porter2 from 'wink-porter2-stemmer';
+import { refuse } from '../errors.ts';
+import { MAX_FOLDED_BYTES } from '../limits.ts';
 
 export const DEFAULT_STOP_WORDS: readonly string[] = (
   'a an and are as at be but by for if in into is it no not of on or such that the their then there these they ' +
@@ -67,6 +69,9 @@ export function isSpace(byte: number): boolean {
 /** Converts UTF-8 to lower case. In other bytes, only the ASCII letters change. */
 export function foldCase(text: string): string {
   if (!NOT_ASCII.test(text)) return text.toLowerCase();
+  if (text.length > MAX_FOLDED_BYTES) {
+    refuse(`a word, tag or sort value that is not ASCII exceeds ${MAX_FOLDED_BYTES} bytes: use UNF or CASESENSITIVE`);
+  }
   const decoded = decodeUtf8(text);
   if (decoded === undefined) return text.replaceAll(/[A-Z]+/g, (letters) => letters.toLowerCase());
   // A sigma has its own form at the end of a word, with which a prefix would not match the longer word.

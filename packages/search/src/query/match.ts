@@ -4,6 +4,8 @@ import type { Clause, Leaf, VectorProbe } from './tree.ts';
 
 /** The distance in words between two fields, or two texts of an array. */
 const GAP_WORDS = 100;
+/** The fixed cost of testing an entry with a pattern, in the steps of `Row.countSteps`. */
+const PATTERN_STEPS = 16;
 
 /** The row must not be a failed one, which would match a negation. */
 export function matches(clause: Clause, row: Row): boolean {
@@ -37,7 +39,9 @@ export function matches(clause: Clause, row: Row): boolean {
 /** Tests the entry at the row's cursor. */
 export function matchesEntry({ entryKind, from, to, accepts }: Leaf, row: Row): boolean {
   if (row.kind !== entryKind || isBelow(row, from) || (to !== undefined && !isBelow(row, to))) return false;
-  return accepts === undefined || accepts(row.text());
+  if (accepts === undefined) return true;
+  row.countSteps(PATTERN_STEPS + row.end - row.start);
+  return accepts(row.text());
 }
 
 /** Returns `undefined` if the row has no vector within the probe's radius. */

@@ -4,7 +4,9 @@
  * Redis expands a prefix or a fuzzy word, and weighs each expansion by its own rarity. Here the pattern counts as one
  * word, so that all statistics can be read before the first row.
  */
+import { refuse } from '../errors.ts';
 import type { Row } from '../index/row.ts';
+import { MAX_SCORED_POSITIONS } from '../limits.ts';
 import { matches, matchesEntry, positionsOf } from './match.ts';
 import { type Plan, planOf } from './plan.ts';
 import type { Clause, Leaf } from './tree.ts';
@@ -116,8 +118,14 @@ function frequencyOf(leaf: Leaf, row: Row): number {
 
 /** TF-IDF's penalty for words that are far apart: the Euclidean norm of the gaps between successive clauses. */
 function spread(filter: Clause, row: Row): number {
-  const positionsIn = (clause: Clause): number[] =>
-    clause.kind === 'leaf' ? positionsOf(clause, row) : matchingChildren(clause, row).flatMap(positionsIn);
+  let count = 0;
+  const positionsIn = (clause: Clause): number[] => {
+    if (clause.kind !== 'leaf') return matchingChildren(clause, row).flatMap(positionsIn);
+    const positions = positionsOf(clause, row);
+    count += positions.length;
+    if (count > MAX_SCORED_POSITIONS) refuse('a document has too many matching words for TFIDF: use BM25STD');
+    return positions;
+  };
   const children = matchingChildren(filter, row);
   if (children.length < 2) return 1;
   const lists = children.map((child) => positionsIn(child).sort((a, b) => a - b)).filter((list) => list.length > 0);

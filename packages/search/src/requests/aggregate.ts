@@ -5,7 +5,7 @@
 import { Arguments } from '../arguments.ts';
 import { refuse } from '../errors.ts';
 import type { Schema } from '../index/schema.ts';
-import { MAX_PROPERTIES, MAX_QUERY_BYTES, MAX_RESULTS } from '../limits.ts';
+import { MAX_PROPERTIES, MAX_RESULTS } from '../limits.ts';
 import { parseQuery } from '../query/parser.ts';
 import { compileExpression, type Expression, isTrue } from '../results/expression.ts';
 import { REDUCERS } from '../results/grouper.ts';
@@ -48,7 +48,7 @@ class AggregateParser {
   readonly #steps: Step[] = [];
   #arrangement: Arrangement | undefined;
   #isStreamed = true;
-  #expressionBytes = 0;
+  readonly #expressionUsage = { sizeBytes: 0, clauseCount: 0 };
 
   constructor(request: readonly string[]) {
     this.#args = new Arguments(request);
@@ -149,8 +149,6 @@ class AggregateParser {
   }
 
   #compile(text: string, builder: PipelineBuilder): Expression {
-    this.#expressionBytes += text.length;
-    if (this.#expressionBytes > MAX_QUERY_BYTES) refuse(`the expressions exceed ${MAX_QUERY_BYTES} bytes together`);
-    return compileExpression(text, this.#options.parameters, (name) => builder.slotOf(name));
+    return compileExpression(text, this.#options.parameters, (name) => builder.slotOf(name), this.#expressionUsage);
   }
 }

@@ -7,7 +7,7 @@ import { formatNumber } from '@torc/lua/numbers/format';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { contentOf, type Document, firstItemAt, textOf } from '../index/document.ts';
 import type { Results } from '../results/execution.ts';
-import { NAME_SLOT, type ResultRecord, SCORE_SLOT } from '../results/record.ts';
+import { MemoryLimit, NAME_SLOT, type ResultRecord, SCORE_SLOT } from '../results/record.ts';
 import { type Value, valueText } from '../values.ts';
 import type { AggregateRequest } from './aggregate.ts';
 import type { SearchRequest } from './search.ts';
@@ -94,8 +94,11 @@ export function contentOfHit(
   document: Document,
 ): HitContent {
   const content = new Map<string, Value>();
+  const memory = new MemoryLimit();
   for (const column of columns ?? []) {
-    content.set(column.name, 'slot' in column ? record[column.slot] : textOf(firstItemAt(document, column.location)));
+    const value = 'slot' in column ? record[column.slot] : textOf(firstItemAt(document, column.location));
+    memory.add([value]);
+    content.set(column.name, value);
   }
   if (returnsAll) for (const [name, value] of contentOf(document)) content.set(name, content.get(name) ?? value);
   return content;

@@ -11,7 +11,7 @@ import { Scorer, type Statistics } from '../query/score.ts';
 import type { Query } from '../query/tree.ts';
 import { Grouper } from './grouper.ts';
 import type { Load, Pipeline, Stage } from './pipeline.ts';
-import { FIRST_DISTANCE_SLOT, NAME_SLOT, type ResultRecord, SCORE_SLOT, STAMP_SLOT } from './record.ts';
+import { FIRST_DISTANCE_SLOT, MemoryLimit, NAME_SLOT, type ResultRecord, SCORE_SLOT, STAMP_SLOT } from './record.ts';
 import { Sorter } from './sorter.ts';
 
 export interface PartialResult {
@@ -137,17 +137,25 @@ function passes({ transforms }: Stage, record: ResultRecord): boolean {
 
 /** Returns false if a load needs the document, and there is none. */
 function fill(record: ResultRecord, loads: readonly Load[], row: Row, document: Document | undefined): boolean {
-  for (const { slot, location, field } of loads) {
-    if (field !== undefined) {
-      row.seek(field.number);
-      if (!row.next()) continue;
-      if (row.kind === SORT_TEXT) record[slot] = row.text();
-      if (row.kind === SORT_NUMBER) record[slot] = numberOfSortable(row.text());
-      if (row.kind !== SORT_OMITTED) continue;
-    }
-    if (location === undefined) continue;
-    if (document === undefined) return false;
-    record[slot] = valueOf(firstItemAt(document, location));
+  const memory = new MemoryLimit();
+  for (const load of loads) {
+    if (!fillSlot(record, load, row, document)) return false;
+    memory.add([record[load.slot]]);
   }
+  return true;
+}
+
+function fillSlot(record: ResultRecord, load: Load, row: Row, document: Document | undefined): boolean {
+  const { slot, location, field } = load;
+  if (field !== undefined) {
+    row.seek(field.number);
+    if (!row.next()) return true;
+    if (row.kind === SORT_TEXT) record[slot] = row.text();
+    if (row.kind === SORT_NUMBER) record[slot] = numberOfSortable(row.text());
+    if (row.kind !== SORT_OMITTED) return true;
+  }
+  if (location === undefined) return true;
+  if (document === undefined) return false;
+  record[slot] = valueOf(firstItemAt(document, location));
   return true;
 }

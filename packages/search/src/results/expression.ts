@@ -4,7 +4,7 @@
  */
 import { quoted, refuse } from '../errors.ts';
 import { unescaped } from '../index/words.ts';
-import { type Parameters, Scanner } from '../scanner.ts';
+import { type Parameters, Scanner, type Usage } from '../scanner.ts';
 import { asNumber, numberIn, type Value, valueText } from '../values.ts';
 import type { ResultRecord } from './record.ts';
 
@@ -37,8 +37,13 @@ const LEVELS: readonly Readonly<Record<string, Operator>>[] = [
 ];
 
 /** `slotOf` resolves the name of a property, or throws. */
-export function compileExpression(text: string, parameters: Parameters, slotOf: (name: string) => number): Expression {
-  const scanner = new Scanner(text, parameters);
+export function compileExpression(
+  text: string,
+  parameters: Parameters,
+  slotOf: (name: string) => number,
+  usage?: Usage,
+): Expression {
+  const scanner = new Scanner(text, parameters, usage);
 
   function binary(level: number): Expression {
     const operators = LEVELS[level];

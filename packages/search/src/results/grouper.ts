@@ -70,6 +70,8 @@ export class Grouper {
   }
 
   #groupOf(keys: readonly Value[]): Group {
+    // The name is a copy of all keys, which may share one long string.
+    new MemoryLimit().add(keys);
     const name = keys.map((key) => (typeof key === 'string' ? `${key.length}:${key}` : `${key};`)).join('');
     let group = this.#groups.get(name);
     if (group === undefined) {

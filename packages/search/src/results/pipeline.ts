@@ -14,6 +14,8 @@ import type { Grouping, Reducer } from './grouper.ts';
 import { FIRST_DISTANCE_SLOT, NAME_SLOT, type ResultRecord, SCORE_SLOT } from './record.ts';
 import type { Sort, SortKey } from './sorter.ts';
 
+const TOO_MANY_PROPERTIES = `the request has more than ${MAX_PROPERTIES} properties`;
+
 /** Changes a record in place, and returns whether to keep it. */
 export type Transform = (record: ResultRecord) => boolean;
 
@@ -82,6 +84,7 @@ export class PipelineBuilder {
   load(source: string, name: string): void {
     this.#requireDocuments();
     const existing = source === '__key' ? NAME_SLOT : this.#properties.get(source);
+    if (this.#properties.size > MAX_PROPERTIES) refuse(TOO_MANY_PROPERTIES);
     if (existing !== undefined) return void this.#properties.set(name, existing);
     const field = this.#schema.fields.get(source);
     const location = field?.location ?? locationOutsideSchema(this.#schema.source, source);
@@ -165,9 +168,7 @@ export class PipelineBuilder {
 
   /** Every definition gets a new slot, so an earlier stage's sort keys are never overwritten. */
   #define(name: string): number {
-    if (this.#slotCount === FIRST_DISTANCE_SLOT + MAX_PROPERTIES) {
-      refuse(`the request has more than ${MAX_PROPERTIES} properties`);
-    }
+    if (this.#slotCount === FIRST_DISTANCE_SLOT + MAX_PROPERTIES) refuse(TOO_MANY_PROPERTIES);
     this.#properties.set(name, this.#slotCount);
     this.#slotCount += 1;
     return this.#slotCount - 1;
