@@ -77,7 +77,7 @@ export class PointWriter {
     this.#log.requireRunning();
     if (this.#parts.dropping.any || isFlushMarkBucket(key.bucket)) return false;
     if (!this.memtable.overwrite(key, from, end, this.#log.openBatch)) return false;
-    this.#log.open.forget();
+    if (this.#log.open.hasReplaceable) this.#log.open.forget();
     if (from.getUint8(key.end) === COLLECTION_RECORD_FORMAT_VERSION) this.#format.allowRecord(from, key.end);
     if (this.#flushMarks.any && this.#parts.deletedRanges.isActive)
       this.#noteForListings(this.memtable.find(key), key.bucket);
@@ -102,7 +102,7 @@ export class PointWriter {
     const stored = concernsFlush ? this.#noteForFlush(ref, key, view, change) : change;
     if (end - recordAt >= MIN_REPLACED_BYTES && !concernsFlush) this.#logLarge(ref, view, stored);
     else {
-      this.#log.open.forget(ref);
+      if (this.#log.open.hasReplaceable) this.#log.open.forget(ref);
       this.#log.append(stored, words, memtable.keyAt(ref), recordAt, end);
     }
     memtable.publish(ref, key, view.ref, batch);
@@ -170,7 +170,7 @@ export class PointWriter {
     const words = memtable.wordsOf(ref);
     const recordAt = memtable.recordAt(ref);
     if (!patch.fits(words, recordAt, recordAt + memtable.recordBytes(ref))) return false;
-    this.#log.open.forget(ref);
+    if (this.#log.open.hasReplaceable) this.#log.open.forget(ref);
     this.#log.appendPatch(words, memtable.keyAt(ref), recordAt, patch);
     this.liveBytes?.beforePatch(memtable, ref);
     const patched = memtable.patch(ref, patch, this.#log.openBatch);

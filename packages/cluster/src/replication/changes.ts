@@ -161,6 +161,13 @@ export interface TrailingEntry {
  */
 export type TrailingScope = 'written' | 'earlier' | 'all';
 
+export interface TrailingEntrySource {
+  /** While this is false, there are no entries to take. */
+  readonly hasBegun: boolean;
+  /** Returns the entries that must be added to the open append now, in order. */
+  takeEntries(scope: TrailingScope): readonly TrailingEntry[];
+}
+
 /**
  * The replication protocol's interface to local storage, which holds records, replication state and hinted writes.
  * Writes are collected in batches, and a batch survives a crash either whole or not at all. All writes made during one
@@ -174,8 +181,7 @@ export interface ReplicaStore {
   readonly batch: number;
   /** Whether a command is running, so the records may have changes that are not in a log entry yet. */
   readonly isMidCommand: boolean;
-  /** Returns the entries that must be added to the open append now, in order. */
-  takeTrailingEntries?(scope: TrailingScope): readonly TrailingEntry[];
+  readonly trailing?: TrailingEntrySource;
   /**
    * Applies changes. The log position `at` is stored with them, so that the list of recently changed keys can be
    * rebuilt after a restart.

@@ -16,7 +16,7 @@ import { SLOT_GROUP_BITS, slotGroupOf } from '@torc/base/position';
 import { decodeRecord } from '@torc/base/record/codec';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
-import type { TrailingEntry, TrailingScope } from '@torc/cluster/replication/changes';
+import type { TrailingEntry, TrailingEntrySource, TrailingScope } from '@torc/cluster/replication/changes';
 import { FORMAT_VERSION_WITH_FEEDS } from '@torc/storage/commit-log/frame';
 import { POSITIONS_PER_SLOT_GROUP } from '@torc/storage/flush-marks/mark';
 import { type EngineKey, FIRST_COLLECTION_PAGE_BUCKET } from '@torc/storage/key';
@@ -68,7 +68,9 @@ class UnloggedChanges implements LogId {
   }
 }
 
-export class FeedWriter {
+export class FeedWriter implements TrailingEntrySource {
+  /** Whether any names have ever been deferred. */
+  hasBegun = false;
   /** The number of entries that this node has appended since it started. */
   appendedEntries = 0;
   readonly #deps: FeedDeps;
@@ -97,7 +99,6 @@ export class FeedWriter {
     if (this.#logs.exist(db)) this.#changesOf(db, position).add('all', NO_KEY, 0, 0);
   }
 
-  /** See `ReplicaStore.takeTrailingEntries`. */
   takeEntries(scope: TrailingScope): readonly TrailingEntry[] {
     if (scope === 'all') this.#deferEnded();
     if (scope !== 'written') this.#logDeferred();
@@ -117,7 +118,7 @@ export class FeedWriter {
       if (isBatch) this.#logDeferred();
       if (this.#unlogged.length === 0) return;
       if (isBatch ? isLateAtCuts : isLate) this.#logLater();
-      else if (!isBatch && this.#mayDefer()) this.#hasEnded = true;
+      else if (!isBatch && this.#mayDefer()) this.#hasEnded = this.hasBegun = true;
       else this.#logAll();
     };
   }

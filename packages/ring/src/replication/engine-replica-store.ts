@@ -23,8 +23,7 @@ import {
   type KeySet,
   type RecordPageForKeyRange,
   type PartitionKeyRange,
-  type TrailingEntry,
-  type TrailingScope,
+  type TrailingEntrySource,
   byteRangeOfRecordChanges,
 } from '@torc/cluster/replication/changes';
 import { type PackedLogEntries, partitionOfEntryAt, unpackEntries } from '@torc/cluster/replication/codec/entries';
@@ -99,6 +98,7 @@ export class EngineReplicaStore implements ReplicaStore {
   readonly failedPartitions: number[] = [];
   /** Whether the persisted replication state could not be read because of a damaged block. */
   isStateLost = false;
+  readonly trailing: TrailingEntrySource;
   readonly merger: ReplicaMerger;
   readonly witnesses: WitnessKeys;
   readonly dropped: DroppedPartitions;
@@ -128,6 +128,7 @@ export class EngineReplicaStore implements ReplicaStore {
   constructor(parts: LocalParts, partitions: () => Partitions, onLoaded: () => void = () => {}) {
     const { engine, ports } = parts;
     this.#parts = parts;
+    this.trailing = parts.feeds.writer;
     this.#partitions = partitions;
     this.#putter = new LocalRecordOverwriter(engine);
     this.#patches = new FollowerPatchApplier(engine, this.#putter, ports.probe);
@@ -182,10 +183,6 @@ export class EngineReplicaStore implements ReplicaStore {
 
   get isMidCommand(): boolean {
     return this.#parts.recordStore.running.isActive;
-  }
-
-  takeTrailingEntries(scope: TrailingScope): readonly TrailingEntry[] {
-    return this.#parts.feeds.writer.takeEntries(scope);
   }
 
   begin(sentStamp = 0, age: number = sentStamp): void {

@@ -407,7 +407,7 @@ export class ReplicationHost {
     assert(!this.store.isMidCommand, 'the protocol restarts between commands');
     this.#restarts += 1;
     // The open append is abandoned, so its trailing entries stay in the local batch, like its other entries.
-    this.store.takeTrailingEntries('all');
+    this.store.trailing.takeEntries('all');
     this.store.refused();
     this.#deps.onAbandoned(this.#committedBatch);
     this.appends.clear();

@@ -194,46 +194,28 @@ export class Leader {
     this.#regroup(partition);
   }
 
-  /** Adds a command's changes to the append being assembled, and returns that append's number. */
-  append(state: LeaderState, changes: RecordChangesByteRange, requests: readonly ReplicatedRequest[] = []): number {
-    const { messageBytes } = this.#context.options;
-    const whole = this.#wholeIfNeeded(state, changes);
-    const sizeBytes = whole.end - whole.start;
-    assert(sizeBytes <= messageBytes, 'the changes of one command fit into an append');
-    this.#appendTrailingEntries('written');
-    if (this.#streams.pending.length > 0) this.#makeRoom(roomBeforeEntry(sizeBytes, requests, messageBytes), 'earlier');
-    return this.#addEntry(state, changes, whole, requests);
-  }
-
-  /** Trailing entries need no room of their own: they are small, and `changeBytes` is well below an append's limit. */
-  #appendTrailingEntries(scope: TrailingScope): void {
-    const entries = this.#context.store.takeTrailingEntries?.(scope);
-    if (entries === undefined || entries.length === 0) return;
-    assert(this.#isAppendOpen, 'trailing entries join the append of the entries that they describe');
-    for (const { partition, changes } of entries) {
-      const state = this.byPartition.get(partition);
-      assert(state !== undefined, 'trailing entries are added within their term');
-      // No client waits for a trailing entry, so it must not hasten a deferred append.
-      this.#unawaited(state, () => this.#addEntry(state, changes, changes, []));
-    }
-  }
-
-  #wholeIfNeeded(state: LeaderState, changes: RecordChangesByteRange): RecordChangesByteRange {
-    const { store, flaws } = this.#context;
-    const needsWhole = this.#streams.lagging.size > 0 && state.isSendingPieces && !flaws.patchesBeforeJoin;
-    return needsWhole ? store.expandPatches(changes) : changes;
-  }
-
-  /** `whole` has the same changes without patches, if a follower needs that. */
-  #addEntry(
+  /**
+   * Adds a command's changes to the append being assembled, and returns that append's number. A trailing entry has no
+   * patches, and needs no room of its own: it is small, and `changeBytes` is well below an append's limit.
+   */
+  append(
     state: LeaderState,
     changes: RecordChangesByteRange,
-    whole: RecordChangesByteRange,
-    requests: readonly ReplicatedRequest[],
+    requests: readonly ReplicatedRequest[] = [],
+    isTrailing = false,
   ): number {
+    const { flaws, options, store } = this.#context;
+    const needsWhole = this.#streams.lagging.size > 0 && state.isSendingPieces && !flaws.patchesBeforeJoin;
+    const whole = needsWhole && !isTrailing ? store.expandPatches(changes) : changes;
+    const sizeBytes = whole.end - whole.start;
+    assert(sizeBytes <= options.messageBytes, 'the changes of one command fit into an append');
+    if (!isTrailing) {
+      if (store.trailing?.hasBegun === true) this.#appendTrailingEntries('written');
+      if (this.#streams.pending.length > 0)
+        this.#makeRoom(roomBeforeEntry(sizeBytes, requests, options.messageBytes), 'earlier');
+    }
     const { backlog, partition, replica, term, group } = state;
     const { words, start, end } = changes;
-    const { options } = this.#context;
     assert(group !== undefined, 'I7: a led partition is in a commit group');
     assert(backlog === replica.backlog, 'the backlog of a leader is not replaced');
     const number = this.openAppend();
@@ -256,6 +238,16 @@ export class Leader {
       stream.addEntry(partition, whole !== changes && stream.isSendingPieces(partition) ? whole : changes, requests);
     }
     return number;
+  }
+
+  #appendTrailingEntries(scope: TrailingScope): void {
+    for (const { partition, changes } of this.#context.store.trailing?.takeEntries(scope) ?? []) {
+      const state = this.byPartition.get(partition);
+      assert(this.#isAppendOpen, 'trailing entries join the append of the entries that they describe');
+      assert(state !== undefined, 'trailing entries are added within their term');
+      // No client waits for a trailing entry, so it must not hasten a deferred append.
+      this.#unawaited(state, () => this.append(state, changes, [], true));
+    }
   }
 
   /** Like `append`, for changes whose commit no client waits for. They may be deferred until `sendDeferred`. */
@@ -388,7 +380,7 @@ export class Leader {
   flush(): void {
     const { horizon, store, ownStream } = this.#context;
     const { lagging, pending } = this.#streams;
-    this.#appendTrailingEntries('all');
+    if (store.trailing?.hasBegun === true) this.#appendTrailingEntries('all');
     if (lagging.size > 0) for (const stream of lagging) this.#catchUp.advance(stream);
     if (horizon.stamp > ownStream.horizon) this.#raiseHorizon();
     if (this.#turnHasAppend) this.#trackOwnSync(ownStream.number);
@@ -434,8 +426,8 @@ export class Leader {
 
   /** Sends the append being assembled. Later entries get the next append number. */
   sendAppend(scope: TrailingScope = 'all'): void {
-    const { nowMs, outbox, ownStream } = this.#context;
-    this.#appendTrailingEntries(scope);
+    const { nowMs, outbox, ownStream, store } = this.#context;
+    if (store.trailing?.hasBegun === true) this.#appendTrailingEntries(scope);
     this.#isAppendOpen = false;
     if (this.#streams.pending.length === 0) return;
     const { committed, horizon, number } = ownStream;
