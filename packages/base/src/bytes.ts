@@ -89,13 +89,24 @@ export function copyBetweenDataViews(from: DataView, start: number, end: number,
   copyStep(from, start + last, into, at + last);
 }
 
+/** Shared memory is fast only between equal alignments, so other copies pass through this buffer, and shift there. */
+let passage: Uint8Array | undefined;
+const PASSAGE_BYTES: number = 32 * 1024;
+
 function copyLong(from: DataView, start: number, length: number, into: DataView, at: number): void {
   const [source, target] = [from.byteOffset + start, into.byteOffset + at];
-  const isShared = !('transfer' in from.buffer && 'transfer' in into.buffer);
-  if (!isShared || (source - target) % SHARED_WORD_BYTES === 0)
+  const [isFromShared, isIntoShared] = [!('transfer' in from.buffer), !('transfer' in into.buffer)];
+  if (!(isFromShared || isIntoShared) || (source - target) % SHARED_WORD_BYTES === 0)
     return new Uint8Array(into.buffer, target, length).set(new Uint8Array(from.buffer, source, length));
-  for (let done = 0; done < length; done += LONG_COPY_BYTES)
-    copyBetweenDataViews(from, start + done, start + Math.min(length, done + LONG_COPY_BYTES), into, at + done);
+  passage ??= new Uint8Array(PASSAGE_BYTES + SHARED_WORD_BYTES);
+  const entry = (isFromShared ? source : target) % SHARED_WORD_BYTES;
+  const exit = (isIntoShared ? target : source) % SHARED_WORD_BYTES;
+  for (let done = 0; done < length; done += PASSAGE_BYTES) {
+    const count = Math.min(PASSAGE_BYTES, length - done);
+    passage.set(new Uint8Array(from.buffer, source + done, count), entry);
+    if (exit !== entry) passage.copyWithin(exit, entry, entry + count);
+    new Uint8Array(into.buffer, target + done, count).set(passage.subarray(exit, exit + count));
+  }
 }
 
 function copyShort(from: DataView, start: number, length: number, into: DataView, at: number): void {
@@ -160,6 +171,14 @@ export function equalBytes(
   if (bEnd - bStart !== length) return false;
   for (let i = 0; i < length; i += 1) if (a[aStart + i] !== b[bStart + i]) return false;
   return true;
+}
+
+/** Like `equalBytes`, for long ranges. `length` must be at least 8. */
+export function equalWords(a: DataView, aAt: number, b: DataView, bAt: number, length: number): boolean {
+  const last = (length - 8) | 0;
+  for (let i = 0; i < last; i = (i + 8) | 0)
+    if (a.getBigInt64((aAt + i) | 0, true) !== b.getBigInt64((bAt + i) | 0, true)) return false;
+  return a.getBigInt64(aAt + last, true) === b.getBigInt64(bAt + last, true);
 }
 
 /** Whether `words` has the bytes `[start, end)` at offset `at`. It compares four at a time, unlike `equalBytes`. */

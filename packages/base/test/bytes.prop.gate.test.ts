@@ -14,7 +14,7 @@ import {
 
 const SIDE_BYTES = 70_000;
 
-test('copyBetweenDataViews gives the same result as copyBytes, into shared and unshared memory', async () => {
+test('copyBetweenDataViews gives the same result as copyBytes, between shared and unshared memory', async () => {
   const place = fc.nat(40);
   await fc.assert(
     fc.property(
@@ -22,8 +22,10 @@ test('copyBetweenDataViews gives the same result as copyBytes, into shared and u
       place,
       place,
       fc.boolean(),
-      (length, start, at, isShared) => {
-        const from = Uint8Array.from({ length: SIDE_BYTES }, (_, i) => (i * 7 + length) & 0xff);
+      fc.boolean(),
+      (length, start, at, isShared, isFromShared) => {
+        const from = new Uint8Array(isFromShared ? new SharedArrayBuffer(SIDE_BYTES) : new ArrayBuffer(SIDE_BYTES));
+        for (let i = 0; i < SIDE_BYTES; i += 1) from[i] = (i * 7 + length) % 251;
         const memory = isShared ? new SharedArrayBuffer(SIDE_BYTES + 8) : new ArrayBuffer(SIDE_BYTES + 8);
         const into = new Uint8Array(memory, 8).fill(0xee);
         const expected = new Uint8Array(SIDE_BYTES).fill(0xee);

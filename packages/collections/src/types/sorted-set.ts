@@ -94,6 +94,12 @@ export class SortedSet {
     return (this.#found = this.collection.head.isHashed ? this.#lookUp(member) : this.#scanHead(member));
   }
 
+  /** Unlike `score`, it does not prepare a `put` or `delete`. */
+  has(member: ByteSpan): boolean {
+    const index = this.collection.head.isHashed ? this.#index() : undefined;
+    return index?.count === this.count ? index.find(member) : this.score(member) !== undefined;
+  }
+
   /** Adds the member that was just passed to `score`, or changes its score. It must not point into this collection. */
   put(member: ByteSpan, score: number): void {
     const { head } = this.collection;

@@ -39,19 +39,29 @@ export function countBits(bytes: Uint8Array, start: number, first: number, last:
 
 /** Returns the offset of the first bit equal to `bit` from `first` to `last`, inclusive, or -1 if there is none. */
 export function findBit(bytes: Uint8Array, start: number, first: number, last: number, bit: number): number {
-  const words = dataViewOf(bytes);
   // XOR with this turns the wanted bits into ones.
   const flip = bit === 1 ? 0 : -1;
   const to = start + Math.floor(last / 8);
   let at = start + Math.floor(first / 8);
   let found = ((bytes[at] as number) ^ flip) & (0xff >>> (first % 8));
   if (found === 0 && at < to) {
-    for (at += 1; at + 8 <= to && ((words.getInt32(at) ^ flip) | (words.getInt32(at + 4) ^ flip)) === 0;) at += 8;
+    at = skipWords(dataViewOf(bytes), at + 1, to, flip);
     while (at < to && (((bytes[at] as number) ^ flip) & 0xff) === 0) at += 1;
     found = ((bytes[at] as number) ^ flip) & 0xff;
   }
   const offset = 8 * (at - start) + Math.clz32(found) - 24;
   return found !== 0 && offset <= last ? offset : -1;
+}
+
+/** Returns the offset of the first 16 bytes that are not all `fill`, or that reach beyond `end`. */
+function skipWords(words: DataView, start: number, end: number, fill: number): number {
+  let at = start | 0;
+  for (const last = (end - 16) | 0; at <= last; at = (at + 16) | 0) {
+    const first = (words.getInt32(at, true) ^ fill) | (words.getInt32((at + 4) | 0, true) ^ fill);
+    const second = (words.getInt32((at + 8) | 0, true) ^ fill) | (words.getInt32((at + 12) | 0, true) ^ fill);
+    if ((first | second) !== 0) break;
+  }
+  return at;
 }
 
 /** An inclusive range of bit offsets. */

@@ -1,6 +1,6 @@
 /** BITOP AND|OR|XOR|NOT destination key [key …]. */
-import { dataViewOf } from '@torc/base/bytes';
-import { copyToSlab } from '@torc/base/slab';
+import { copyBetweenDataViews, dataViewOf } from '@torc/base/bytes';
+import { copyToSlab, MAX_SLAB_ARRAY_BYTES } from '@torc/base/slab';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { deleteKey, lookUpStringOrHead, writeKey } from '../key-access.ts';
@@ -9,6 +9,7 @@ import { YieldPacer } from '../slicing/yield-pacer.ts';
 import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { isPagedString, openPagedString, readPagedStringInSteps } from '../values/paged-string-reads.ts';
+import { MAX_REUSED_COPY_BYTES } from '../values/rewrite.ts';
 
 const OPERATIONS = ['and', 'or', 'xor', 'not'] as const;
 type Operation = (typeof OPERATIONS)[number];
@@ -17,6 +18,9 @@ type Operation = (typeof OPERATIONS)[number];
 const STEP_BYTES: number = 64 * 1024;
 
 const NOTHING = new Uint8Array(0);
+
+/** The buffer of the last large result, unless a command is using it. Allocating one costs more than filling it. */
+let spare: ArrayBufferLike | undefined;
 
 export const bitop: CommandTableRow = {
   name: 'bitop',
@@ -45,6 +49,8 @@ export const bitop: CommandTableRow = {
       next.value(result, 0, result.length, 0).fromStored(result.length);
       writeKey(call, 2);
       notifyKeyspaceEvent(call, 'set', 2);
+      if (result.length > MAX_SLAB_ARRAY_BYTES && result.buffer.byteLength <= MAX_REUSED_COPY_BYTES)
+        spare = result.buffer;
     }
     reply.integer(result.length);
   }),
@@ -79,7 +85,13 @@ function* readSource(call: Call, arg: number, maxBorrowedBytes: number): TimeSli
   if (isPagedString(view)) return yield* readPagedStringInSteps(openPagedString(call, arg, call.db));
   const { bytes, valueStart, valueEnd } = view;
   if (valueEnd - valueStart <= maxBorrowedBytes) return bytes.subarray(valueStart, valueEnd);
-  return copyToSlab(bytes, valueStart, valueEnd);
+  const length = valueEnd - valueStart;
+  if (length <= MAX_SLAB_ARRAY_BYTES || spare === undefined || length > spare.byteLength)
+    return copyToSlab(bytes, valueStart, valueEnd);
+  const copy = new Uint8Array(spare, 0, length);
+  spare = undefined;
+  copyBetweenDataViews(dataViewOf(bytes), valueStart, valueEnd, dataViewOf(copy), 0);
+  return copy;
 }
 
 /** Changes `into`, as far as both values reach. */

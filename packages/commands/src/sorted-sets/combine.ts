@@ -10,6 +10,7 @@ export interface SetOperationInput {
   readonly collection: Collection;
   readonly count: number;
   score(member: ByteSpan): number | undefined;
+  has(member: ByteSpan): boolean;
   from(rank: 0): { next(): boolean; readonly member: ByteSpan; readonly score: number };
 }
 
@@ -43,6 +44,7 @@ export function unsortedSetAsOperationInput(collection: Collection): SetOperatio
     collection,
     count: set.count,
     score: (member) => (set.has(member) ? 1 : undefined),
+    has: (member) => set.has(member),
     from(): ReturnType<SetOperationInput['from']> {
       let isStarted = false;
       return {
@@ -89,11 +91,15 @@ export function* intersection(
   let count = 0;
   for (const members = source?.from(0); count < limit && members?.next() === true;) {
     const { member } = members;
-    let score: number | undefined = orZero(members.score * weight);
+    // A count needs no scores.
+    let score: number | undefined = result === undefined ? 0 : orZero(members.score * weight);
     for (let at = 0; at < others.length && score !== undefined; at += 1) {
       const other = others[at] as WeightedSetOperationInput;
-      const found = other.source?.score(member);
-      score = found === undefined ? undefined : aggregated(aggregate, score, found * other.weight);
+      if (result === undefined) score = other.source?.has(member) === true ? 0 : undefined;
+      else {
+        const found = other.source?.score(member);
+        score = found === undefined ? undefined : aggregated(aggregate, score, found * other.weight);
+      }
       if (pace.shouldYield(member.length)) yield;
     }
     if (score !== undefined) {
