@@ -1,6 +1,6 @@
 /** Loads the data of one case into one server, and times the case's requests there. */
 import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
-import { ErrorReply } from '@torc/testkit/clients/reply-reader';
+import { ErrorReply, replyToText } from '@torc/testkit/clients/reply-reader';
 import type { Cluster } from '../contenders/contender.ts';
 import { type Measurement, measureWithCpuTime } from '../pair.ts';
 import type { Case, Suite } from './cases.ts';
@@ -12,6 +12,8 @@ const MAX_ENCODED = { requests: 40_000, repeatedRequests: 2000, bytes: 16 * 1024
 /** Limits the data that `Case.before` stores for one measurement. */
 const MAX_PREPARED_ELEMENTS = 300_000;
 const LOAD_PIPELINE = 16;
+/** The case of MOVE leaves its keys in database 1. */
+const FIRST_OWN_DATABASE = 2;
 
 export interface Workload extends Case {
   readonly suite: Suite;
@@ -27,6 +29,7 @@ export class CaseLoad {
   /** The number of the next request, so that no measurement repeats the new keys or elements of another. */
   #nextRequest = 0;
   #requestsPerSecond = 0;
+  #timed = { requests: 0, diskReads: 0 };
 
   constructor(cluster: Cluster, workload: Workload) {
     this.#cluster = cluster;
@@ -59,9 +62,26 @@ export class CaseLoad {
     const count = isRepeatable ? Math.ceil(wanted / pipeline) : pipelines.length;
     this.#nextRequest += pipelines.length * pipeline;
     if (before !== undefined) await this.#send(before, first, count * pipeline, pipeline);
+    const readsBefore = await this.#diskReads();
     const measurement = await this.#run(pipelines, count, pipeline, commandNamesOf(call).length);
+    this.#timed.diskReads += (await this.#diskReads()) - readsBefore;
+    this.#timed.requests += count * pipeline;
     this.#requestsPerSecond = measurement.opsPerSec;
     return measurement;
+  }
+
+  get diskReadsPerRequest(): number {
+    return this.#timed.diskReads / this.#timed.requests;
+  }
+
+  resetDiskReads(): void {
+    this.#timed = { requests: 0, diskReads: 0 };
+  }
+
+  /** Only Torc reports them. */
+  async #diskReads(): Promise<number> {
+    using client = await RawRespClient.connect(this.#cluster.ports[0] as number);
+    return Number(/^torc_block_reads:(\d+)/m.exec(replyToText(await client.command('INFO', 'torc')))?.[1] ?? 0);
   }
 
   async #send(template: string, first: number, requests: number, pipeline: number): Promise<void> {
@@ -90,7 +110,7 @@ export class CaseLoad {
     const open = async (): Promise<PipelinedConnection> => {
       const connection = stack.use(await PipelinedConnection.open(this.#cluster.ports[0] as number));
       const { size, suite } = this.#workload;
-      const db = String(1 + SIZES.indexOf(size));
+      const db = String(FIRST_OWN_DATABASE + SIZES.indexOf(size));
       if (suite.hasOwnDatabase === true) await connection.exchange(encodeCommandAsResp(['SELECT', db]), 1);
       return connection;
     };

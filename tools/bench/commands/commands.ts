@@ -25,6 +25,8 @@ interface Row {
   /** Torc's rate over that of each other server that has the command. */
   readonly ratios: Readonly<{ redis?: number; kvrocks?: number }>;
   readonly cpuUs: Readonly<{ torc: number; redis?: number }>;
+  /** The blocks that Torc read from its tables for each request, in the counted rounds. */
+  readonly diskReads: number;
 }
 
 export async function benchCommands(options: CommandsBenchOptions): Promise<void> {
@@ -77,6 +79,8 @@ async function compare(all: TorcAndRedis, workload: Workload, options: CommandsB
         throw new Error(`${name} on ${server}: ${String(error)}`, { cause: error });
     }
   }
+  const torcLoad = loads.get(all.torc) as CaseLoad;
+  torcLoad.resetDiskReads();
   const able = Object.entries(all).filter(([, cluster]) => loads.has(cluster));
   const pair = Object.fromEntries(able) as Partial<TorcAndRedis> & Pick<TorcAndRedis, 'torc'>;
   const { torc, redis, kvrocks } = await runAlternatingRounds(pair, options.rounds, (cluster) =>
@@ -90,18 +94,20 @@ async function compare(all: TorcAndRedis, workload: Workload, options: CommandsB
     opsPerSec: minMedianMaxOf(rates(torc)).median,
     ratios: { ...(redis && { redis: ratio(redis) }), ...(kvrocks && { kvrocks: ratio(kvrocks) }) },
     cpuUs: { torc: cpuUs(torc), ...(redis && { redis: cpuUs(redis) }) },
+    diskReads: torcLoad.diskReadsPerRequest,
   };
 }
 
 function reportOf(rows: readonly Row[]): string {
   const table = renderTable(
-    ['call', 'per second', 'torc / redis', 'torc / kvrocks', 'CPU time in µs: torc; redis'],
-    rows.map(({ name, opsPerSec, ratios, cpuUs }) => [
+    ['call', 'per second', 'torc / redis', 'torc / kvrocks', 'CPU time in µs: torc; redis', 'disk reads'],
+    rows.map(({ name, opsPerSec, ratios, cpuUs, diskReads }) => [
       name,
       Math.round(opsPerSec).toLocaleString('en-US'),
       ratioTextOrDash(ratios.redis),
       ratioTextOrDash(ratios.kvrocks),
       `${cpuUs.torc.toFixed(1)}; ${cpuUs.redis?.toFixed(1) ?? '-'}`,
+      diskReads.toFixed(2),
     ]),
   );
   const summaries = (['redis', 'kvrocks'] as const).flatMap((other) => {

@@ -35,7 +35,9 @@ const keys: CommandTableRow = {
   ...defineEagerCommandHandlers(function* (call) {
     const matches = new Matches(call);
     if (call.origin.crossSlot !== undefined) return yield* listForScript(call, matches);
-    const ordered = prefersNameOrder(call, matches.prefix) ? yield* waitFor(listInNameOrder(call, matches)) : undefined;
+    const ordered = prefersNameOrder(call, matches.scope.namePrefix)
+      ? yield* waitFor(listInNameOrder(call, matches))
+      : undefined;
     return ordered ?? (yield* collectAclReadableKeys(call, matches.scope, matches)) ?? matches.render;
   }),
   ...defineWholeDatabaseHandlers(function* (call): TimeSlicedSteps {
@@ -51,7 +53,7 @@ const keys: CommandTableRow = {
 
 /** The reply of KEYS. The keys are encoded as they are found, so that the last turn only copies bytes. */
 class Matches implements KeyCollector {
-  readonly scope: RingPositionRange & { readonly pattern: Uint8Array };
+  readonly scope: RingPositionRange & { readonly pattern: Uint8Array; readonly namePrefix: Uint8Array };
   readonly #glob: Glob;
   readonly #limits: NodeLimits;
   #found = new ReplyBuffer();
@@ -63,12 +65,8 @@ class Matches implements KeyCollector {
   constructor(call: Call) {
     const pattern = call.copy(1);
     this.#glob = new Glob(pattern);
-    this.scope = { ...positionsMatching(this.#glob), pattern };
+    this.scope = { ...positionsMatching(this.#glob), pattern, namePrefix: this.#glob.literalPrefix() };
     this.#limits = call.node.limits;
-  }
-
-  get prefix(): Uint8Array {
-    return this.#glob.literalPrefix();
   }
 
   readonly add: KeyFilter = (bytes, start, end) => {
@@ -202,7 +200,8 @@ class RandomPick {
 
   /** Returns true if the search can stop. */
   readonly visit: KeyFilter = (bytes, start, end) => {
-    if (this.#passing >= 0) this.key = copyToSlab(bytes, start, end);
+    // The first key is kept in case the walk ends before the chosen one.
+    if (this.#passing === 0 || this.key === undefined) this.key = copyToSlab(bytes, start, end);
     this.#passing -= 1;
     return this.#passing < 0;
   };

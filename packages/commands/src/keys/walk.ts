@@ -47,14 +47,15 @@ export function defineEagerCommandHandlers(
  */
 export function* forEachAclReadableKey(
   call: Call,
-  { from = 0, to = MAX_RING_POSITION, ignoresKeyScope = false }: KeyWalkScope,
+  { from = 0, to = MAX_RING_POSITION, ignoresKeyScope = false, namePrefix }: KeyWalkScope,
   visitor: KeyFilter,
   isVisible: KeyFilter | undefined = call.session.visibleKeys(call.db),
 ): EagerSteps<ReplyRenderer | undefined> {
   const { db, ringHost, node } = call;
   const visit: KeyFilter = isVisible === undefined ? visitor : (...key) => isVisible(...key) && visitor(...key);
   if (ringHost === undefined) {
-    yield* waitFor(node.keys(db, { from, to, maxKeys: Infinity }, (key) => visit(key.bytes, key.start, key.end)));
+    const options = { from, to, maxKeys: Infinity, namePrefix };
+    yield* waitFor(node.keys(db, options, (key) => visit(key.bytes, key.start, key.end)));
     return undefined;
   }
   const take = (keys: readonly Uint8Array[]): boolean => keys.some((key) => visit(key, 0, key.length));

@@ -18,6 +18,8 @@ export interface KeyWalkScope {
   readonly to?: number;
   /** Whether to visit the keys of the whole ring, even with `--key-scope node`. */
   readonly ignoresKeyScope?: boolean;
+  /** See `KeyWalkOptions.namePrefix`. */
+  readonly namePrefix?: Uint8Array;
 }
 
 /** Receives the keys of a listing. */

@@ -1,19 +1,22 @@
 /**
  * Reads one page of keys for SCAN and similar commands, yielding to the event loop periodically.
  *
- * Each page is read from its own snapshot. Keys are ordered by hash ring position and then by name, and each page
+ * Each page is read from one snapshot. Keys are ordered by hash ring position and then by name, and each page
  * starts right after the last key of the previous page. A key that exists during the whole scan is therefore returned
  * exactly once. A key that is added or deleted during the scan may or may not be returned.
  */
-import { type EagerSteps, waitFor } from '@torc/base/eager';
+import type { EagerSteps, MaybePromise } from '@torc/base/eager';
 import { isSoleTombstone, winningSiblingIsTombstone, winningSiblingType } from '@torc/base/record/encoded-record';
 import { type ValueType, visibleTypeOf } from '@torc/base/record/value-type';
 import type { Engine } from '@torc/storage/engine';
-import { type EngineKey, keyRangeOfRingPositions } from '@torc/storage/key';
-import { RecordWalk, type ScanResumePoint } from './record-walk.ts';
+import type { EngineKey } from '@torc/storage/key';
+import type { ListingWalks } from './listing-walks.ts';
+import type { RecordWalk, ScanResumePoint } from './record-walk.ts';
 
 /** A page also ends after this many deleted or expired keys, which cost little to skip. */
 export const MAX_DEAD_RECORDS_PER_PAGE = 16_384;
+
+const MAX_DEAD_RECORDS_TO_REUSE = 256;
 
 /** Records between yields to the event loop. */
 const PAUSE_EVERY = 512;
@@ -36,6 +39,8 @@ export interface KeyWalkOptions {
    * The number of live keys to examine for one page, or Infinity to read the whole range. See `maxOvershootOf`.
    */
   readonly maxKeys: number;
+  /** If set, the visitor must ignore the keys without this prefix. It gets only some of them, even deleted ones. */
+  readonly namePrefix?: Uint8Array | undefined;
   /** Called for each expired key that is still stored. */
   readonly onExpired?: ((key: EngineKey) => void) | undefined;
 }
@@ -52,38 +57,89 @@ export type KeyVisitor = (key: EngineKey, type: ValueType) => boolean;
 /** Like `KeyVisitor`. A promise pauses the walk, which keeps its snapshot meanwhile. */
 export type PausingKeyVisitor = (key: EngineKey, type: ValueType) => boolean | Promise<boolean>;
 
+export interface KeyWalkHost {
+  readonly engine: Engine;
+  readonly walks: ListingWalks;
+  isLive(walk: RecordWalk): boolean;
+}
+
 export function* walkKeys(
-  engine: Engine,
+  host: KeyWalkHost,
   bucket: number,
   options: KeyWalkOptions,
-  isLive: (walk: RecordWalk) => boolean,
   visit: PausingKeyVisitor,
 ): EagerSteps<NextScanPageStart> {
-  const { from, to, afterKey, maxKeys, onExpired } = options;
-  const snapshot = engine.snapshots.takeForListing();
+  const { from, to, afterKey, namePrefix } = options;
+  const listing = host.walks.open(bucket, from, to, namePrefix);
+  const { walk } = listing;
+  const page = new PageReader(host, walk, options, visit);
+  let isReusable = false;
   try {
-    const walk = RecordWalk.overKeys(engine, snapshot, keyRangeOfRingPositions(bucket, from, to));
-    const place = afterKey === undefined ? undefined : { position: from, key: afterKey };
-    const maxDead = Math.max(maxKeys, MAX_DEAD_RECORDS_PER_PAGE);
-    let [live, dead] = [0, 0];
-    let last = from;
-    for (let more = yield* waitFor(walk.begin(place)); more; more = walk.nextNow() ?? (yield* waitFor(walk.next()))) {
-      const { position } = walk.key;
-      if ((live >= maxKeys || dead >= maxDead) && position !== last) return { nextPosition: position };
-      last = position;
-      const hasValue = !isSoleTombstone(walk.recordBytes, walk.recordStart) && isLive(walk);
-      if (hasValue) live += 1;
-      else dead += 1;
-      if (!hasValue && !winningSiblingIsTombstone(walk.recordBytes, walk.recordStart)) onExpired?.(walk.key);
-      const verdict =
-        hasValue && visit(walk.key, visibleTypeOf(winningSiblingType(walk.recordBytes, walk.recordStart)));
-      const wantsNoMore = typeof verdict === 'boolean' ? verdict : yield* waitFor(verdict);
-      if (wantsNoMore || Math.max(live - maxKeys, dead - maxDead) >= maxOvershootOf(from, to))
-        return { place: walk.place() };
-      if ((live + dead) % PAUSE_EVERY === 0) yield engine.pause();
-    }
-    return undefined;
+    let more = afterKey === undefined ? walk.beginAt(from) : walk.begin({ position: from, key: afterKey });
+    while (typeof more === 'boolean' ? more : ((yield more) as boolean)) more = page.read();
+    // The deleted keys that a walk has found help other walks only once its snapshot is closed.
+    isReusable = namePrefix === undefined && page.dead < MAX_DEAD_RECORDS_TO_REUSE;
+    return page.next;
   } finally {
-    snapshot.close();
+    host.walks.release(listing, isReusable);
+  }
+}
+
+class PageReader {
+  next: NextScanPageStart;
+  dead = 0;
+  #live = 0;
+  #lastPosition: number;
+  readonly #host: KeyWalkHost;
+  readonly #walk: RecordWalk;
+  readonly #options: KeyWalkOptions;
+  readonly #visit: PausingKeyVisitor;
+  readonly #maxDead: number;
+  readonly #maxOvershoot: number;
+
+  constructor(host: KeyWalkHost, walk: RecordWalk, options: KeyWalkOptions, visit: PausingKeyVisitor) {
+    this.#host = host;
+    this.#walk = walk;
+    this.#options = options;
+    this.#visit = visit;
+    this.#lastPosition = options.from;
+    this.#maxDead = Math.max(options.maxKeys, MAX_DEAD_RECORDS_PER_PAGE);
+    this.#maxOvershoot = maxOvershootOf(options.from, options.to);
+  }
+
+  /** Reads from the walk's current record until it must wait. The result says whether to call it again. */
+  read(): MaybePromise<boolean> {
+    const walk = this.#walk;
+    const { maxKeys, onExpired } = this.#options;
+    for (;;) {
+      const { key, recordBytes, recordStart } = walk;
+      if ((this.#live >= maxKeys || this.dead >= this.#maxDead) && key.position !== this.#lastPosition) {
+        this.next = { nextPosition: key.position };
+        return false;
+      }
+      this.#lastPosition = key.position;
+      let verdict: MaybePromise<boolean> = false;
+      if (!isSoleTombstone(recordBytes, recordStart) && this.#host.isLive(walk)) {
+        this.#live += 1;
+        verdict = this.#visit(key, visibleTypeOf(winningSiblingType(recordBytes, recordStart)));
+      } else {
+        this.dead += 1;
+        if (onExpired !== undefined && !winningSiblingIsTombstone(recordBytes, recordStart)) onExpired(key);
+      }
+      if (typeof verdict !== 'boolean') return verdict.then((wantsNoMore) => this.#advance(wantsNoMore));
+      const more = this.#advance(verdict);
+      if (more !== true) return more;
+    }
+  }
+
+  #advance(wantsNoMore: boolean): MaybePromise<boolean> {
+    const walk = this.#walk;
+    const overshoot = this.#maxOvershoot;
+    if (wantsNoMore || this.#live - overshoot >= this.#options.maxKeys || this.dead - overshoot >= this.#maxDead) {
+      this.next = { place: walk.place() };
+      return false;
+    }
+    if ((this.#live + this.dead) % PAUSE_EVERY === 0) return this.#host.engine.pause().then(() => walk.next());
+    return walk.nextNow() ?? walk.next();
   }
 }

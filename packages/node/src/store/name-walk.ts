@@ -100,14 +100,14 @@ export function* walkNames(
   const { clock, engine, keyLocks } = host;
   const { db, indexWaitMs } = options;
   const untilMs = clock.monotonicMs() + (indexWaitMs ?? 0);
-  let { range } = options;
+  let visited: Uint8Array | undefined;
   let last: Uint8Array | undefined;
   const endsAt = (name: Uint8Array, isEnd: boolean): boolean => {
     if (isEnd) last = name;
     return isEnd;
   };
   const visitOnce: NameVisitor = (name) => {
-    range = nameRangeAfter(range, name);
+    visited = name;
     const verdict = visit(name);
     return typeof verdict === 'boolean' ? endsAt(name, verdict) : verdict.then((isEnd) => endsAt(name, isEnd));
   };
@@ -115,8 +115,9 @@ export function* walkNames(
   for (;;) {
     for (let flush; (flush = keyLocks.barrierOf(db)) !== undefined;) yield flush.waited;
     host.requireRunning();
-    const { failure, window } = sourceOfNames(host, { ...options, range });
-    const end = failure === undefined ? yield* walkSnapshot(host, { ...options, range }, window, visitOnce) : undefined;
+    const rest = visited === undefined ? options : { ...options, range: nameRangeAfter(options.range, visited) };
+    const { failure, window } = sourceOfNames(host, rest);
+    const end = failure === undefined ? yield* walkSnapshot(host, rest, window, visitOnce) : undefined;
     if (end !== undefined || last !== undefined) return end ?? { last };
     if (failure !== undefined && (failure.failure !== 'building' || clock.monotonicMs() >= untilMs)) return failure;
     if (options.needsOneSnapshot === true) return { failure: 'no-index', text: 'a file of the key index was lost' };

@@ -1,10 +1,12 @@
 /** An asynchronous iterator over the records of a snapshot, used by scans, transfers and checks. */
+import { writeU32BigEndian } from '@torc/base/bytes';
 import type { MaybePromise } from '@torc/base/eager';
 import { CodecError, DamageError } from '@torc/base/errors';
 import { decodeRecord } from '@torc/base/record/codec';
 import { isSoleTombstone } from '@torc/base/record/encoded-record';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { Engine } from '@torc/storage/engine';
+import type { NameFilter } from '@torc/storage/memtable/memtable-cursor';
 import type { DeletedRangeReader } from '@torc/storage/read/deleted-ranges';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import type { Snapshot } from '@torc/storage/read/snapshot';
@@ -12,6 +14,8 @@ import type { BlockSource } from '@torc/storage/sstable/block-source';
 import { successorKey } from '@torc/storage/sstable/separators';
 import { EngineKey, KEY_PREFIX_BYTES, type KeyRange, writeKeyPrefix } from '@torc/storage/key';
 import { CURSOR_AT_ENTRY, CURSOR_NEEDS_DISK_READ, type Cursor, type CursorResultCode } from '@torc/storage/cursor';
+
+const MAX_FILTERED_DELETED_RUN = 16;
 
 /** The point at which a scan resumes: after this key at this position. */
 export interface ScanResumePoint {
@@ -30,24 +34,32 @@ export class RecordWalk {
   #deletedKeys: DeletedRangeReader | undefined;
   /** The key at which the next step continues, after deleted keys. */
   #skipTo: Uint8Array | undefined;
+  #prefix: Uint8Array | undefined;
+  /** It is dropped at a long run of deleted keys, which only a walk that sees all keys may remember and skip. */
+  #filter: NameFilter | undefined;
+  #filteredDeletedRun = 0;
 
-  constructor(engine: Engine, snapshot: Snapshot, range: KeyRange, blocks?: BlockSource) {
+  constructor(engine: Engine, snapshot: Snapshot, range: KeyRange, blocks?: BlockSource, filter?: NameFilter) {
     this.#engine = engine;
     this.#range = range;
     this.#scanBlocks = blocks instanceof ScanBlockSource ? blocks : undefined;
-    this.cursor = snapshot.cursor(range, blocks);
+    this.#filter = filter;
+    this.cursor = snapshot.cursor(range, blocks, filter);
   }
 
   /**
    * Returns a walk that may skip deleted keys (`SnapshotRegistry.takeForListing`). By default it reads no large values.
+   * The caller must ignore the keys that do not begin with `namePrefix`, because they may be outdated.
    */
   static overKeys(
     engine: Engine,
     snapshot: Snapshot,
     range: KeyRange,
     blocks: BlockSource = engine.parts.blocks.keysOnly,
+    namePrefix?: Uint8Array,
   ): RecordWalk {
-    const walk = new RecordWalk(engine, snapshot, range, blocks);
+    const filter = namePrefix === undefined || namePrefix.length === 0 ? undefined : { prefix: namePrefix };
+    const walk = new RecordWalk(engine, snapshot, range, blocks, filter);
     walk.#deletedKeys = snapshot.deletedKeys;
     return walk;
   }
@@ -61,6 +73,13 @@ export class RecordWalk {
     writeKeyPrefix(successor, 0, ((from[0] ?? 0) << 8) | (from[1] ?? 0), after.position);
     successor.set(after.key, KEY_PREFIX_BYTES);
     return this.seek(successor);
+  }
+
+  /** Moves to the first record at or after a position in the bucket of the range. */
+  beginAt(position: number): MaybePromise<boolean> {
+    const prefix = (this.#prefix ??= this.#range.from.slice(0, KEY_PREFIX_BYTES));
+    writeU32BigEndian(prefix, 2, position);
+    return this.seek(prefix);
   }
 
   /** Moves to the first record at or after an engine key. */
@@ -124,8 +143,20 @@ export class RecordWalk {
     if (code !== CURSOR_AT_ENTRY) return false;
     const { keyBytes, keyStart, keyEnd } = this.cursor;
     this.key.pointAtEncoded(keyBytes, keyStart, keyEnd);
-    if (this.#deletedKeys !== undefined) this.#skipTo = keyAfterDeleted(this.#deletedKeys, this.cursor);
+    if (this.#deletedKeys === undefined) return true;
+    if (this.#filter === undefined) this.#skipTo = keyAfterDeleted(this.#deletedKeys, this.cursor);
+    else this.#reviewFilter(this.#filter);
     return true;
+  }
+
+  #reviewFilter(filter: NameFilter): void {
+    const { keyBytes, keyStart, keyEnd, recordBytes, recordStart } = this.cursor;
+    this.#filteredDeletedRun = isSoleTombstone(recordBytes, recordStart) ? this.#filteredDeletedRun + 1 : 0;
+    if (this.#filteredDeletedRun < MAX_FILTERED_DELETED_RUN) return;
+    filter.prefix = new Uint8Array(0);
+    this.#filter = undefined;
+    // The memtables' cursors are ahead, beyond keys that they have omitted.
+    this.#skipTo = successorKey(keyBytes.subarray(keyStart, keyEnd));
   }
 }
 

@@ -29,37 +29,18 @@ export function pendingStampAt(all: PendingFlushStamps, bucket: number, position
 }
 
 class HidingCursor implements Cursor {
+  keyBytes: Uint8Array = ABSENT_RECORD;
+  keyStart = 0;
+  keyEnd = 0;
+  recordBytes: Uint8Array = ABSENT_RECORD;
+  recordStart = 0;
+  recordEnd = 0;
   readonly #inner: Cursor;
   readonly #stamps: PendingFlushStamps;
-  #isHidden = false;
 
   constructor(inner: Cursor, stamps: PendingFlushStamps) {
     this.#inner = inner;
     this.#stamps = stamps;
-  }
-
-  get keyBytes(): Uint8Array {
-    return this.#inner.keyBytes;
-  }
-
-  get keyStart(): number {
-    return this.#inner.keyStart;
-  }
-
-  get keyEnd(): number {
-    return this.#inner.keyEnd;
-  }
-
-  get recordBytes(): Uint8Array {
-    return this.#isHidden ? ABSENT_RECORD : this.#inner.recordBytes;
-  }
-
-  get recordStart(): number {
-    return this.#isHidden ? 0 : this.#inner.recordStart;
-  }
-
-  get recordEnd(): number {
-    return this.#isHidden ? ABSENT_RECORD.length : this.#inner.recordEnd;
   }
 
   get wants(): BlockRequest | undefined {
@@ -80,10 +61,16 @@ class HidingCursor implements Cursor {
 
   #arrive(code: CursorResultCode): CursorResultCode {
     if (code !== CURSOR_AT_ENTRY) return code;
-    const { keyBytes, keyStart, recordBytes, recordStart } = this.#inner;
+    const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = this.#inner;
     const bucket = readBucketFromKeyPrefix(keyBytes, keyStart);
     const stamp = pendingStampAt(this.#stamps, bucket, readU32BigEndian(keyBytes, keyStart + 2));
-    this.#isHidden = isHiddenByMark(recordBytes, recordStart, stamp);
+    const isHidden = isHiddenByMark(recordBytes, recordStart, stamp);
+    this.keyBytes = keyBytes;
+    this.keyStart = keyStart;
+    this.keyEnd = keyEnd;
+    this.recordBytes = isHidden ? ABSENT_RECORD : recordBytes;
+    this.recordStart = isHidden ? 0 : recordStart;
+    this.recordEnd = isHidden ? ABSENT_RECORD.length : recordEnd;
     return code;
   }
 }

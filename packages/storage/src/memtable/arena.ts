@@ -153,6 +153,18 @@ export function prefetchEntries(chunks: readonly Uint8Array[], refs: Int32Array,
   SINK[0] = seen;
 }
 
+/** Like `prefetchEntries`, for only the first bytes of each entry, which hold a short key and its record's header. */
+export function prefetchHeaders(chunks: readonly Uint8Array[], refs: Uint32Array, from: number, end: number): void {
+  let seen = 0;
+  for (let i = from; i < end; i += 1) {
+    const ref = refs[i] as number;
+    const bytes = chunks[chunkOfArenaRef(ref)] as Uint8Array;
+    const at = Math.min(offsetOfArenaRef(ref), CHUNK_BYTES - LINE_BYTES);
+    seen ^= (bytes[at] as number) ^ (bytes[at + LINE_BYTES - 1] as number);
+  }
+  SINK[0] = seen;
+}
+
 export function roundUpToEntryAlignment(length: number): number {
   return (length + ENTRY_ALIGNMENT - 1) & -ENTRY_ALIGNMENT;
 }

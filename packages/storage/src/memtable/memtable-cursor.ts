@@ -17,11 +17,26 @@ import {
   type CursorResultCode,
   CURSOR_NEEDS_DISK_READ,
 } from '../cursor.ts';
-import { offsetOfArenaRef } from './arena.ts';
-import { ENTRY_HEADER_BYTES, KEY_LENGTH_MASK } from './entry-layout.ts';
+import { KEY_PREFIX_BYTES } from '../key.ts';
+import { offsetOfArenaRef, prefetchHeaders } from './arena.ts';
+import { ENTRY_HEADER_BYTES, KEY_LENGTH_MASK, REPLACED_OR_ROLLED_BACK_FLAG } from './entry-layout.ts';
 import { INDEX_KEY_RANGES_PER_BUCKET } from './ordered-key-index.ts';
 import type { Memtable } from './memtable.ts';
 import type { LazilySortedKeys } from './lazily-sorted-keys.ts';
+
+/** Entries lie in the order of their writes, so each step would otherwise wait for a cache miss. */
+const PREFETCHED_ENTRIES = 16;
+
+/** A cursor with a filter still returns one entry in this many, so that the time of a step is bounded. */
+const MAX_FILTERED_RUN = 32;
+
+/**
+ * Lets a cursor omit keys whose names lack a prefix. Older versions of those keys may then appear from other sources,
+ * so the reader must ignore all keys without the prefix. It may shorten the prefix before a seek.
+ */
+export interface NameFilter {
+  prefix: Uint8Array;
+}
 
 const NO_BYTES = new Uint8Array(0);
 const NO_REFS = new Uint32Array(0);
@@ -38,6 +53,7 @@ export class MemtableCursor implements Cursor {
   batch = 0;
   readonly #memtable: Memtable;
   readonly #mayPause: boolean;
+  readonly #filter: NameFilter | undefined;
   /** The number of keys that each part had when the cursor began to sort it, so that new keys cannot prolong that. */
   #neededKeys: Map<LazilySortedKeys, number> | undefined;
   readonly #snapshotBatch: number;
@@ -51,6 +67,8 @@ export class MemtableCursor implements Cursor {
   #part = 0;
   #refs: Uint32Array = NO_REFS;
   #index = 0;
+  /** The entries of the part below this index have been prefetched. */
+  #prefetchedEnd = 0;
   #isPositioned = false;
 
   /**
@@ -58,7 +76,8 @@ export class MemtableCursor implements Cursor {
    * is set, the cursor returns `CURSOR_NEEDS_DISK_READ`, without wanting a block, between the slices of a long sort. It
    * may then miss any key that is added after its creation.
    */
-  constructor(memtable: Memtable, snapshotBatch = -1, mayPause = false) {
+  constructor(memtable: Memtable, snapshotBatch = -1, mayPause = false, filter?: NameFilter) {
+    this.#filter = filter;
     this.#memtable = memtable;
     this.#snapshotBatch = snapshotBatch;
     this.#mayPause = mayPause;
@@ -110,6 +129,7 @@ export class MemtableCursor implements Cursor {
     this.#part = part;
     this.#refs = keys?.sorted ?? NO_REFS;
     this.#index = 0;
+    this.#prefetchedEnd = 0;
     return true;
   }
 
@@ -123,8 +143,13 @@ export class MemtableCursor implements Cursor {
   }
 
   #advanceToVisible(): CursorResultCode {
-    for (;;) {
-      for (; this.#index < this.#refs.length; this.#index += 1) if (this.#loadEntry()) return CURSOR_AT_ENTRY;
+    const prefix = this.#filter?.prefix ?? NO_BYTES;
+    for (let omitted = 0; ;) {
+      for (; this.#index < this.#refs.length; this.#index += 1) {
+        if (this.#index >= this.#prefetchedEnd) this.#prefetch();
+        if (omitted < MAX_FILTERED_RUN && prefix.length > 0 && !this.#hasPrefix(prefix)) omitted += 1;
+        else if (this.#loadEntry()) return CURSOR_AT_ENTRY;
+      }
       if (this.#bucketIndex >= this.#buckets.length) {
         this.#isPositioned = false;
         return CURSOR_AT_END;
@@ -137,18 +162,36 @@ export class MemtableCursor implements Cursor {
     }
   }
 
+  #prefetch(): void {
+    this.#prefetchedEnd = Math.min(this.#index + PREFETCHED_ENTRIES, this.#refs.length);
+    prefetchHeaders(this.#memtable.arena.chunks, this.#refs, this.#index, this.#prefetchedEnd);
+  }
+
+  /** A shorter name may pass, because the bytes of its record follow it. */
+  #hasPrefix(prefix: Uint8Array): boolean {
+    const ref = this.#refs[this.#index] as number;
+    const bytes = this.#memtable.bytesOf(ref);
+    const nameAt = offsetOfArenaRef(ref) + ENTRY_HEADER_BYTES + KEY_PREFIX_BYTES;
+    for (let i = 0; i < prefix.length; i += 1) if (bytes[nameAt + i] !== prefix[i]) return false;
+    return true;
+  }
+
   /**
    * Sets the cursor's key and record fields to the entry at `#index`. Returns false if the key was first written after
    * the cursor's snapshot was taken, or if its only write was undone.
    */
   #loadEntry(): boolean {
     const table = this.#memtable;
-    const newest = table.newestOf(this.#refs[this.#index] as number);
-    if (newest === 0) return false;
-    this.#refs[this.#index] = newest;
-    const ref = this.#snapshotBatch < 0 ? newest : table.visibleAt(newest, this.#snapshotBatch);
-    if (ref === 0) return false;
-    const words = table.wordsOf(ref);
+    let ref = this.#refs[this.#index] as number;
+    let words = table.wordsOf(ref);
+    // Nearly always, the listed entry is its key's newest, and the snapshot sees it.
+    const isReplaced = (words.getUint8(offsetOfArenaRef(ref) + 11) & REPLACED_OR_ROLLED_BACK_FLAG) !== 0;
+    const isNewer = ((words.getInt32(offsetOfArenaRef(ref) + 4, true) - this.#snapshotBatch) | 0) > 0;
+    if (isReplaced || (isNewer && this.#snapshotBatch >= 0)) {
+      ref = this.#visibleVersionOf(ref);
+      if (ref === 0) return false;
+      words = table.wordsOf(ref);
+    }
     const at = offsetOfArenaRef(ref);
     const bytes = table.bytesOf(ref);
     this.batch = words.getUint32(at + 4, true);
@@ -157,6 +200,14 @@ export class MemtableCursor implements Cursor {
     this.keyEnd = this.recordStart = this.keyStart + (words.getInt32(at + 8, true) & KEY_LENGTH_MASK);
     this.recordEnd = this.keyEnd + words.getInt32(at + 12, true);
     return true;
+  }
+
+  /** Returns 0 if the snapshot sees no entry of the key. */
+  #visibleVersionOf(listed: number): number {
+    const newest = this.#memtable.newestOf(listed);
+    if (newest === 0) return 0;
+    this.#refs[this.#index] = newest;
+    return this.#snapshotBatch < 0 ? newest : this.#memtable.visibleAt(newest, this.#snapshotBatch);
   }
 
   #compareKey(ref: number, key: Uint8Array, start: number, end: number): number {

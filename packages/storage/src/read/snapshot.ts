@@ -14,7 +14,7 @@ import type { EngineParts } from '../engine-parts.ts';
 import { hideFlushedRecords, pendingStampAt, type PendingFlushStamps } from '../flush-marks/hiding-cursor.ts';
 import { NO_PENDING_FLUSHES } from '../flush-marks/pending-marks.ts';
 import type { Memtable } from '../memtable/memtable.ts';
-import { MemtableCursor } from '../memtable/memtable-cursor.ts';
+import { MemtableCursor, type NameFilter } from '../memtable/memtable-cursor.ts';
 import type { RefCountedMemtable } from '../memtable/memtable-set.ts';
 import type { BlockSource } from '../sstable/block-source.ts';
 import { withStubsOutside } from '../sstable/block-stub.ts';
@@ -60,6 +60,14 @@ export class SnapshotRegistry {
     const snapshot = this.take();
     if (this.#log.openBytes === 0) snapshot.deletedKeys = this.#parts.deletedRanges.open(isReverse, names);
     return snapshot;
+  }
+
+  /** Whether `takeForListing` would return the same data as it did with this snapshot. */
+  isCurrent({ batch, active, runs, deletedKeys }: Snapshot): boolean {
+    const { memtables, versionSet } = this.#parts;
+    // Without `deletedKeys`, it was taken while writes were open, and has their flush marks even after a rollback.
+    const isUnwritten = deletedKeys !== undefined && this.#log.openBytes === 0 && this.#log.commitNow() === batch;
+    return isUnwritten && active === memtables.active && runs === versionSet.current.runs;
   }
 
   /**
@@ -111,10 +119,10 @@ export class Snapshot {
   }
 
   /** Returns a cursor over the range, in engine key order. After `CURSOR_NEEDS_DISK_READ`, call `Engine.provide`. */
-  cursor(range: KeyRange = EVERYTHING, blocks: BlockSource = this.#parts.blocks): Cursor {
+  cursor(range: KeyRange = EVERYTHING, blocks: BlockSource = this.#parts.blocks, filter?: NameFilter): Cursor {
     assert(!this.#isClosed, 'a snapshot was read after it was closed');
     const source = withStubsOutside([range], blocks);
-    const cursors = this.#inMemory(true);
+    const cursors = this.#inMemory(true, filter);
     for (const run of this.#version.runs)
       cursors.push(cursorOverSortedRun(run, source, this.#skipsMoved ? this.#parts : undefined));
     const stored = new BoundedCursor(
@@ -155,8 +163,8 @@ export class Snapshot {
     this.#closed();
   }
 
-  #inMemory(mayPause: boolean): Cursor[] {
-    return this.#memtables.map((held) => new MemtableCursor(held.memtable, this.#batchOf(held), mayPause));
+  #inMemory(mayPause: boolean, filter?: NameFilter): Cursor[] {
+    return this.#memtables.map((held) => new MemtableCursor(held.memtable, this.#batchOf(held), mayPause, filter));
   }
 
   #batchOf(held: RefCountedMemtable): number {
