@@ -7,8 +7,9 @@ import { isSoleTombstone, winningSiblingType } from '@torc/base/record/encoded-r
 import type { RecordPatchView } from '@torc/base/record/patch';
 import { STRING } from '@torc/base/record/value-type';
 import type { CommitLog } from './commit-log/commit-log.ts';
+import { encodeCopy } from './copy-entry.ts';
 import { KEY_COUNT_UNCHANGED } from './commit-log/entry.ts';
-import { FORMAT_VERSION_WITH_FEEDS } from './commit-log/frame.ts';
+import { FORMAT_VERSION_OF_RELEASE_0_7, FORMAT_VERSION_WITH_FEEDS } from './commit-log/frame.ts';
 import type { DirectoryFormat } from './directory-format.ts';
 import type { EngineParts } from './engine-parts.ts';
 import {
@@ -46,6 +47,9 @@ export class PointWriter {
   readonly #log: CommitLog;
   readonly #flushMarks: FlushMarkTracker;
   readonly #format: DirectoryFormat;
+  /** The entry whose value the next large record probably has, and its memtable. */
+  #source = 0;
+  #sourceMemtable: Memtable | undefined;
 
   constructor(parts: EngineParts, log: CommitLog, flushMarks: FlushMarkTracker, format: DirectoryFormat) {
     this.memtable = parts.memtables.active.memtable;
@@ -53,6 +57,15 @@ export class PointWriter {
     this.#log = log;
     this.#flushMarks = flushMarks;
     this.#format = format;
+  }
+
+  /**
+   * Announces that the value of `key` is about to be written again, so that the log can name it instead of repeating
+   * it. This is only a hint: the values are compared. Replication reads the log's entries, and needs them whole.
+   */
+  expectCopyOf(key: EngineKey): void {
+    this.#source = this.#parts.pending.agreedBatch === undefined ? this.memtable.find(key) : 0;
+    this.#sourceMemtable = this.memtable;
   }
 
   /**
@@ -66,7 +79,8 @@ export class PointWriter {
     // have overwritten the old record in place.
     this.#log.requireRunning();
     this.liveBytes?.beforeStage(view);
-    return this.memtable.stage(key, view.ref, recordBytes, this.#log.openBatch, sameShape);
+    // The source of a copy must stay intact until it has been compared.
+    return this.memtable.stage(key, view.ref, recordBytes, this.#log.openBatch, sameShape && view.ref !== this.#source);
   }
 
   /**
@@ -100,7 +114,7 @@ export class PointWriter {
     if (isFeedBucket(key.bucket)) this.#format.raise(FORMAT_VERSION_WITH_FEEDS);
     const concernsFlush = this.#flushMarks.any || isFlushMarkBucket(key.bucket);
     const stored = concernsFlush ? this.#noteForFlush(ref, key, view, change) : change;
-    if (end - recordAt >= MIN_REPLACED_BYTES && !concernsFlush) this.#logLarge(ref, view, stored);
+    if (end - recordAt >= MIN_REPLACED_BYTES) this.#logLarge(ref, view, stored, concernsFlush);
     else {
       if (this.#log.open.hasReplaceable) this.#log.open.forget(ref);
       this.#log.append(stored, words, memtable.keyAt(ref), recordAt, end);
@@ -125,19 +139,37 @@ export class PointWriter {
    * A batch is durable as a whole, so it needs only the last version of a record that is overwritten in place. That
    * spares the disk most writes to a busy HyperLogLog or bitmap. Replication reads the batch, and needs every version.
    */
-  #logLarge(ref: number, view: RecordView, change: number): void {
+  #logLarge(ref: number, view: RecordView, change: number, concernsFlush: boolean): void {
+    if (this.#source !== 0 && this.#logAsCopy(ref, change)) return;
     const { memtable } = this;
     const log = this.#log;
     const [words, recordAt] = [memtable.wordsOf(ref), memtable.recordAt(ref)];
     const end = recordAt + memtable.recordBytes(ref);
     const isString = winningSiblingType(memtable.bytesOf(ref), recordAt) === STRING;
     // A part of a large batch may be on disk already.
-    const mayReplace = isString && this.#parts.pending.agreedBatch === undefined && !log.hasLargeBatch;
+    const mayReplace =
+      isString && !concernsFlush && this.#parts.pending.agreedBatch === undefined && !log.hasLargeBatch;
     const isOverwrite = ref === view.ref && change === KEY_COUNT_UNCHANGED;
     if (mayReplace && isOverwrite && log.open.replace(ref, words, recordAt, end)) return;
     if (mayReplace) log.open.rememberNext(ref);
     else log.open.forget(ref);
     log.append(change, words, memtable.keyAt(ref), recordAt, end);
+  }
+
+  #logAsCopy(ref: number, change: number): boolean {
+    const { memtable } = this;
+    const source = this.#source;
+    this.#source = 0;
+    const isUsable = this.#sourceMemtable === memtable && this.#parts.pending.agreedBatch === undefined;
+    const copy = isUsable && memtable.isNewest(source) ? encodeCopy(memtable, ref, source) : undefined;
+    if (copy === undefined) return false;
+    this.#format.raise(FORMAT_VERSION_OF_RELEASE_0_7);
+    // A later version must not take the place of the source's entry, or precede this one.
+    this.#log.open.forget(source);
+    this.#log.open.forget(ref);
+    this.#log.admitEntry().appendCopy(change, memtable.wordsOf(ref), memtable.keyAt(ref), memtable.recordAt(ref), copy);
+    memtable.copies.add(ref);
+    return true;
   }
 
   /** Call for each write that may give a key a value. An overwrite does so only if a flush has hidden the old one. */
@@ -171,7 +203,7 @@ export class PointWriter {
     const recordAt = memtable.recordAt(ref);
     if (!patch.fits(words, recordAt, recordAt + memtable.recordBytes(ref))) return false;
     if (this.#log.open.hasReplaceable) this.#log.open.forget(ref);
-    this.#log.appendPatch(words, memtable.keyAt(ref), recordAt, patch);
+    this.#log.admitEntry().appendPatch(words, memtable.keyAt(ref), recordAt, patch);
     this.liveBytes?.beforePatch(memtable, ref);
     const patched = memtable.patch(ref, patch, this.#log.openBatch);
     if (this.#parts.deletedRanges.isActive)

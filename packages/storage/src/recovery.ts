@@ -6,6 +6,7 @@ import { RecordPatchView } from '@torc/base/record/patch';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { firstRetainedSegment } from './maintenance/log-retention.ts';
 import type { MemtableWithCommitLogRange } from './maintenance/batch-rollback.ts';
+import { recordOfCopy } from './copy-entry.ts';
 import type { EntrySink } from './commit-log/entry.ts';
 import type { LogFilePorts, LogFile } from './commit-log/log-file.ts';
 import {
@@ -223,14 +224,16 @@ class MemtableSink implements EntrySink {
 
   record(change: number, bytes: Uint8Array, keyStart: number, recordStart: number, recordEnd: number): void {
     if (recordStart - keyStart < KEY_PREFIX_BYTES) throw new DamageError('entry', keyStart, 'a key is too short');
-    const key = this.#key.pointAtEncoded(bytes, keyStart, recordStart);
-    this.#counts?.count(key.bucket, change, 0);
-    const { memtable } = this;
-    const found = memtable.find(key);
-    const ref = memtable.stage(key, found, recordEnd - recordStart, this.#batch, true);
-    copyBytes(bytes, recordStart, recordEnd, memtable.bytesOf(ref), memtable.recordAt(ref));
-    memtable.publish(ref, key, found, this.#batch);
-    memtable.discardUndo();
+    this.#put(change, this.#key.pointAtEncoded(bytes, keyStart, recordStart), bytes, recordStart, recordEnd);
+  }
+
+  /** A salvage skips a copy whose source was lost. */
+  copy(change: number, bytes: Uint8Array, keyStart: number, copyStart: number, copyEnd: number): void {
+    if (copyStart - keyStart < KEY_PREFIX_BYTES) throw new RecordPatchMismatchError();
+    const record = recordOfCopy(this.memtable, bytes, copyStart, copyEnd);
+    if (record === undefined) return this.#onMissingBase();
+    const key = this.#key.pointAtEncoded(bytes, keyStart, copyStart);
+    this.memtable.copies.add(this.#put(change, key, record, 0, record.length));
   }
 
   /** A salvage skips a patch whose base was lost, so the key keeps its last complete version. */
@@ -244,12 +247,7 @@ class MemtableSink implements EntrySink {
     if (found !== 0 && patch.fits(memtable.wordsOf(found), at, at + memtable.recordBytes(found))) {
       memtable.patch(found, patch, this.#batch);
       memtable.discardUndo();
-    } else if (!this.#policy.salvage) {
-      throw new RecordPatchMismatchError();
-    } else if (this.#policy.gaps.length === 0) {
-      const gap = { firstBatch: this.#batch, lastBatch: this.#batch };
-      this.#policy.handle(new DamageError('log', 0, new RecordPatchMismatchError().message), gap);
-    }
+    } else this.#onMissingBase();
   }
 
   batch(batch: number): void {
@@ -258,6 +256,24 @@ class MemtableSink implements EntrySink {
 
   state(name: number, value: number): void {
     this.states.set(name, value);
+  }
+
+  #put(change: number, key: EngineKey, bytes: Uint8Array, start: number, end: number): number {
+    this.#counts?.count(key.bucket, change, 0);
+    const { memtable } = this;
+    const found = memtable.find(key);
+    const ref = memtable.stage(key, found, end - start, this.#batch, true);
+    copyBytes(bytes, start, end, memtable.bytesOf(ref), memtable.recordAt(ref));
+    memtable.publish(ref, key, found, this.#batch);
+    memtable.discardUndo();
+    return ref;
+  }
+
+  #onMissingBase(): void {
+    if (!this.#policy.salvage) throw new RecordPatchMismatchError();
+    if (this.#policy.gaps.length > 0) return;
+    const gap = { firstBatch: this.#batch, lastBatch: this.#batch };
+    this.#policy.handle(new DamageError('log', 0, new RecordPatchMismatchError().message), gap);
   }
 }
 

@@ -46,6 +46,7 @@ export async function makeDataDirectory(): Promise<string> {
   const log = new LogRecovery(ports, new StartupDamagePolicy(false), {
     record: () => {},
     patch: () => {},
+    copy: () => {},
     state: () => {},
   }).run(0);
   log.file.close();

@@ -149,7 +149,7 @@ function* copyKey(call: Call, from: Place, to: Place, removes: boolean): TimeSli
   // As in Redis, the destination counts as a new key even if it replaces a value.
   const isNew = isNewKeyEventEnabled(call) && readKey(call, to.arg, to.db);
   const source = openCollectionOfAnyType(call, from.arg, from.db);
-  const value = copyOfViewedValue(call);
+  const value = copyOfViewedValue(call, from.arg, from.db);
   const { expiresAtMs, type } = view;
   if (isNew) notifyKeyspaceEvent(call, 'new', to.arg, to.db);
   if (source !== undefined && type === PAGED_STRING && call.node.keepsSiblings(to.db)) {

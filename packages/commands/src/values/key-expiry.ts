@@ -27,7 +27,7 @@ export function setKeyExpiry(call: Call, expiresAtMs: number): void {
   // A string that the transaction has written is stored only once anyway.
   if (type === STRING && length >= minPagedBytes && !hasBufferedWrite(call) && shouldEditInPages(call, length, 0))
     return moveWithExpiry(call, length, expiresAtMs);
-  const value = copyOfViewedValue(call);
+  const value = copyOfViewedValue(call, 1, call.db);
   replaceValueKeepingType(call, value, type === HASH ? setWholeHashExpiry(value, expiresAtMs) : expiresAtMs);
 }
 

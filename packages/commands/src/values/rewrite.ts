@@ -3,8 +3,10 @@ import { ByteRange } from '@torc/base/byte-range';
 import { copyBetweenDataViews, copyBytes, dataViewOf } from '@torc/base/bytes';
 import { STRING } from '@torc/base/record/value-type';
 import { allocateSlabBytes, copyToSlab, MAX_SLAB_ARRAY_BYTES } from '@torc/base/slab';
+import { MIN_COPIED_BYTES } from '@torc/storage/copy-entry';
 import type { Call } from '../call.ts';
 import { readKey, requireKeyAndValueSizeLimits, requireStringType, writeKey } from '../key-access.ts';
+import { copyKeyArg } from '../table/keys.ts';
 import { loadWholeString, stringLengthOf } from './paged-string-reads.ts';
 
 /** Allocating and collecting a buffer of this size costs more than filling it. */
@@ -12,9 +14,15 @@ export const MAX_REUSED_COPY_BYTES: number = 256 * 1024;
 
 let reusedCopy: ByteRange | undefined;
 
-/** Copies the value that was just read. The copy of a string is valid only until the next call, or the next yield. */
-export function copyOfViewedValue({ view: { bytes, type, valueStart, valueEnd } }: Call): Uint8Array {
+/**
+ * Copies the value that was just read from the key in argument `arg`, in order to write it again. The copy of a string
+ * is valid only until the next call, or the next yield.
+ */
+export function copyOfViewedValue(call: Call, arg: number, db: number): Uint8Array {
+  const { bytes, type, valueStart, valueEnd } = call.view;
   const length = valueEnd - valueStart;
+  if (type === STRING && length >= MIN_COPIED_BYTES)
+    call.node.engine.writer.expectCopyOf(copyKeyArg(call.args, db, arg));
   if (type !== STRING || length <= MAX_SLAB_ARRAY_BYTES || length > MAX_REUSED_COPY_BYTES)
     return copyToSlab(bytes, valueStart, valueEnd);
   reusedCopy ??= ByteRange.of(new Uint8Array(MAX_REUSED_COPY_BYTES));

@@ -358,5 +358,5 @@ test('a log segment that is deleted while the recent ones are being read counts 
     opened.add(name);
     return open(name);
   };
-  assert.equal(parts.engine.logRetention.readRecent(1, { record() {}, patch() {}, state() {} }), false);
+  assert.equal(parts.engine.logRetention.readRecent(1, { record() {}, patch() {}, copy() {}, state() {} }), false);
 });

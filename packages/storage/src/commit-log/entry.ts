@@ -8,14 +8,18 @@
  * An entry of kind `whole` replaces the record of its key. Its `change` field is its effect on the database's count of
  * live keys. An entry of kind `state` sets one of the engine's state variables: the key is the variable's one-byte
  * name, and the record is a u64. An entry of kind `patch` holds a patch (`base/record/patch.ts`) in place of a record.
- * Its base is the result of the key's previous entry, which lies in a segment of the same memtable.
+ * Its base is the result of the key's previous entry, which lies in a segment of the same memtable. An entry of kind
+ * `copy` is like a whole one, but takes its value from another record (`../copy-entry.ts`).
  */
 import { readU32, readU53, writeU32, writeU53, copyBetweenDataViews } from '@torc/base/bytes';
+import { RECORD_HEADER_BYTES } from '@torc/base/record/codec';
+import { KEY_PREFIX_BYTES } from '../key.ts';
 
 export const ENTRY_HEADER_BYTES = 8;
 export const ENTRY_TYPE_FULL_RECORD = 1;
 export const ENTRY_TYPE_RECORD_PATCH = 2;
 export const ENTRY_TYPE_STATE_VARIABLE = 3;
+export const ENTRY_TYPE_COPY = 4;
 
 /**
  * An entry's kind and its `change` field (its effect on the value count) share one byte. The kind is in the low four
@@ -32,6 +36,10 @@ const CHANGE_SHIFT = 4;
 export const KEY_COUNT_INCREMENT = 1;
 export const KEY_COUNT_DECREMENT = 2;
 export const KEY_COUNT_UNCHANGED = 0;
+
+/** Offsets within a copy. */
+export const SOURCE_STAMP_AT = 4;
+export const SOURCE_KEY_AT = 12;
 
 const STATE_ENTRY_BYTES = ENTRY_HEADER_BYTES + 9;
 
@@ -70,6 +78,7 @@ export interface EntrySink {
   batch?(batch: number): void;
   record(change: number, bytes: Uint8Array, keyStart: number, recordStart: number, recordEnd: number): void;
   patch(bytes: Uint8Array, keyStart: number, patchStart: number, patchEnd: number): void;
+  copy(change: number, bytes: Uint8Array, keyStart: number, copyStart: number, copyEnd: number): void;
   state(name: number, value: number): void;
 }
 
@@ -97,12 +106,19 @@ export function readEntries(bytes: Uint8Array, start: number, end: number, count
       sink.record(change, bytes, keyStart, recordStart, recordEnd);
     } else if (kind === ENTRY_TYPE_RECORD_PATCH && change === KEY_COUNT_UNCHANGED && recordEnd > recordStart) {
       sink.patch(bytes, keyStart, recordStart, recordEnd);
+    } else if (kind === ENTRY_TYPE_COPY && isWellFormedCopy(bytes, recordStart, recordEnd)) {
+      sink.copy(change, bytes, keyStart, recordStart, recordEnd);
     } else {
       return false;
     }
     at = recordEnd;
   }
   return at === end;
+}
+
+function isWellFormedCopy(bytes: Uint8Array, start: number, end: number): boolean {
+  const keyBytes = end - start < SOURCE_KEY_AT ? 0 : readU32(bytes, start);
+  return keyBytes >= KEY_PREFIX_BYTES && start + SOURCE_KEY_AT + keyBytes + RECORD_HEADER_BYTES <= end;
 }
 
 type KeyRoom = { readonly words: DataView; readonly roomBytes: number };

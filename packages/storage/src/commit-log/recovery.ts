@@ -67,7 +67,7 @@ interface LocatedFrame {
   readonly frame: FrameHeader;
 }
 
-/** Thrown by a sink of recovery, which then reports damage at the frame that holds the patch. */
+/** Thrown by a sink of recovery, which then reports damage at the frame that holds the patch or copy. */
 export class RecordPatchMismatchError extends Error {
   constructor() {
     super('a patch does not apply to the record that precedes it in the log');

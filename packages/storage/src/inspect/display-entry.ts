@@ -6,11 +6,11 @@ import { TYPE_NAMES } from '@torc/base/record/value-type';
 
 export interface DisplayEntry {
   readonly offset: number;
-  readonly kind: 'whole' | 'patch';
+  readonly kind: 'whole' | 'patch' | 'copy';
   /** The engine key, including its prefix. */
   readonly key: Uint8Array;
   readonly recordBytes: number;
-  /** Absent for a patch, and if the record cannot be decoded. `problem` then gives the reason. */
+  /** Absent for a patch or a copy, and if the record cannot be decoded. `problem` then gives the reason. */
   readonly record?: TorcRecord;
   readonly problem?: string;
   /** The name of the record's type. Absent for a string or a tombstone. */

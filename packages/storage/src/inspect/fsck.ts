@@ -58,7 +58,7 @@ export function fsckDirectory(disk: Disk, compressor: Compressor, progress: Fsck
 /** Recovery needs random numbers only for the files that it writes, which fsck discards. */
 const NO_RANDOM: Random = { uint32: () => 0, below: () => 0, fraction: () => 0, fork: () => NO_RANDOM };
 
-const NO_SINK: EntrySink = { record: () => {}, patch: () => {}, state: () => {} };
+const NO_SINK: EntrySink = { record: () => {}, patch: () => {}, copy: () => {}, state: () => {} };
 
 class Fsck {
   readonly #disk: Disk;

@@ -33,7 +33,7 @@ export interface LogReport {
   readonly nextBatch: number;
   readonly frames: number;
   readonly whole: number;
-  /** Number of patches. */
+  /** Number of patches and copies. */
   readonly parts: number;
   readonly states: number;
   /**
@@ -170,6 +170,14 @@ class SeenEntries implements EntrySink {
     if (this.shown.length >= this.#wanted) return;
     const key = bytes.slice(keyStart, patchStart);
     this.shown.push({ offset: keyStart, kind: 'patch', key, recordBytes: patchEnd - patchStart });
+  }
+
+  copy(_change: number, bytes: Uint8Array, keyStart: number, copyStart: number, copyEnd: number): void {
+    this.parts += 1;
+    if (copyStart - keyStart < KEY_PREFIX_BYTES) this.#note(keyStart, 'a key is too short');
+    if (this.shown.length >= this.#wanted) return;
+    const key = bytes.slice(keyStart, copyStart);
+    this.shown.push({ offset: keyStart, kind: 'copy', key, recordBytes: copyEnd - copyStart });
   }
 
   state(): void {

@@ -122,7 +122,7 @@ export class RejectedBatchRollback {
 class LoggedRecord {
   bytes: Uint8Array = new Uint8Array(0);
   words: DataView = dataViewOf(this.bytes);
-  /** The record's size, or -1 if the last patch did not apply. */
+  /** The record's size, or -1 if the entries so far do not yield it. */
   sizeBytes = 0;
 
   replace(from: Uint8Array, start: number, end: number): void {
@@ -177,6 +177,12 @@ class ReplacedSink implements EntrySink {
 
   patch(bytes: Uint8Array, keyStart: number, start: number, end: number): void {
     this.records.get(this.#find(bytes, keyStart, start))?.apply(this.#patch.pointAt(bytes, start, end));
+  }
+
+  /** The memtable saves a copy before it is overwritten, so only a later entry can be the one to restore. */
+  copy(_change: number, bytes: Uint8Array, keyStart: number, copyStart: number): void {
+    const record = this.records.get(this.#find(bytes, keyStart, copyStart));
+    if (record !== undefined) record.sizeBytes = -1;
   }
 
   state(): void {}

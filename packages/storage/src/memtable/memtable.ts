@@ -11,7 +11,7 @@
  * 1. An entry is overwritten in place only if all of the following hold:
  *    - The new record has the same padded size as the old one, or is made by a patch that fits the entry's capacity.
  *    - No snapshot can read the entry: it was written by a log batch newer than `protectedBatch`.
- *    - The write can be undone (`BatchUndoLog`): the old record has been copied, or is in the commit log.
+ *    - The write can be undone (`BatchUndoLog`): the old record has been copied, or is whole in the commit log.
  * 2. A replaced entry stays in the arena, and the entry that replaced it links to it. A snapshot follows these links to
  *    the newest entry that is not newer than the snapshot's log batch.
  * 3. A frozen memtable never changes. Its newest entries may belong to a log batch that is not yet durable.
@@ -69,6 +69,8 @@ export class Memtable implements UndoableMemtable {
    * restores it from the commit log, which must then contain every write to this memtable.
    */
   savesReplaced = true;
+  /** The entries that were logged as copies. An undo cannot restore them from the log, so they are always saved. */
+  readonly copies: Set<number> = new Set();
   readonly orderedKeys: OrderedKeyIndex;
   readonly expiries: ChunkExpiries = new ChunkExpiries();
   readonly arena: Arena;
@@ -407,7 +409,8 @@ export class Memtable implements UndoableMemtable {
       this.#beginUndo(batch);
       const oldBytes = words.getInt32(at + 12, true);
       const recordAt = at + ENTRY_HEADER_BYTES + (words.getInt32(at + 8, true) & KEY_LENGTH_MASK);
-      if (!this.savesReplaced) this.#undo.recordLoggedOverwrite(ref, before, oldBytes);
+      const isCopy = this.copies.size > 0 && this.copies.has(ref);
+      if (!this.savesReplaced && !isCopy) this.#undo.recordLoggedOverwrite(ref, before, oldBytes);
       else this.#undo.recordOverwrite(ref, before, this.bytesOf(ref).subarray(recordAt, recordAt + oldBytes));
     }
     words.setUint32(at + 4, batch, true);

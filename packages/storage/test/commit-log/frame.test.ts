@@ -140,6 +140,10 @@ class Told implements EntrySink {
     this.lines.push(`patch ${text(bytes, keyStart, start)}=${text(bytes, start, end)}`);
   }
 
+  copy(): void {
+    this.lines.push('copy');
+  }
+
   record(change: number, bytes: Uint8Array, keyStart: number, recordStart: number, end: number): void {
     this.lines.push(`${change} ${text(bytes, keyStart, recordStart)}=${text(bytes, recordStart, end)}`);
   }

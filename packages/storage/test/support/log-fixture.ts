@@ -24,6 +24,10 @@ export class CollectingSink implements EntrySink {
     throw new Error('these tests write no patches');
   }
 
+  copy(): void {
+    throw new Error('these tests write no copies');
+  }
+
   record(_change: number, bytes: Uint8Array, keyStart: number, recordStart: number, recordEnd: number): void {
     this.lines.push(`${text(bytes.subarray(keyStart, recordStart))}=${text(bytes.subarray(recordStart, recordEnd))}`);
   }

@@ -91,6 +91,9 @@ class HistoryReader implements EntrySink {
     if (partition !== undefined) this.histories.get(partition)?.add(bytes, keyStart, patchStart, patchEnd);
   }
 
+  /** Only a standalone node logs copies, so they precede all history. */
+  copy(): void {}
+
   state(): void {}
 
   #onBookmark(value: Uint8Array): void {

@@ -80,5 +80,9 @@ export class UncommittedKeys implements EntrySink {
     this.add(bytes, this.#batch, keyStart, patchStart);
   }
 
+  copy(_change: number, bytes: Uint8Array, keyStart: number, copyStart: number): void {
+    this.add(bytes, this.#batch, keyStart, copyStart);
+  }
+
   state(): void {}
 }

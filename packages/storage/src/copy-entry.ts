@@ -1,0 +1,66 @@
+/**
+ * A copy: a log entry for a large string whose value equals that of another record in the same memtable, as after
+ * RENAME or PERSIST. It names that record, the *source*, instead of repeating the value. In place of a record it has:
+ *
+ *     u32  length of the source's engine key
+ *     u53  stamp of the source
+ *     the source's engine key
+ *     the new record without its value, which is its last part
+ *
+ * The source is the result of its key's previous entry, which lies in a segment of the same memtable.
+ */
+import { copyBytes, equalWords, readU32, readU53, writeU32, writeU53 } from '@torc/base/bytes';
+import { siblingCount, winningSiblingStamp, winningSiblingValueLength } from '@torc/base/record/encoded-record';
+import { SOURCE_KEY_AT, SOURCE_STAMP_AT } from './commit-log/entry.ts';
+import { EngineKey } from './key.ts';
+import type { Memtable } from './memtable/memtable.ts';
+
+/** A smaller value costs less to log than to look for. */
+export const MIN_COPIED_BYTES: number = 16 * 1024;
+
+/** Returns the copy for the memtable entry `ref`, or `undefined` unless its value equals that of the entry `source`. */
+export function encodeCopy(memtable: Memtable, ref: number, source: number): Uint8Array | undefined {
+  const valueBytes = soleValueBytes(memtable, ref);
+  if (valueBytes < MIN_COPIED_BYTES || valueBytes !== soleValueBytes(memtable, source)) return undefined;
+  const [valueAt, sourceValueAt] = [endOf(memtable, ref) - valueBytes, endOf(memtable, source) - valueBytes];
+  if (!equalWords(memtable.wordsOf(ref), valueAt, memtable.wordsOf(source), sourceValueAt, valueBytes))
+    return undefined;
+  const [keyAt, sourceAt, recordAt] = [memtable.keyAt(source), memtable.recordAt(source), memtable.recordAt(ref)];
+  const headAt = SOURCE_KEY_AT + sourceAt - keyAt;
+  const copy = new Uint8Array(headAt + valueAt - recordAt);
+  writeU32(copy, 0, sourceAt - keyAt);
+  writeU53(copy, SOURCE_STAMP_AT, winningSiblingStamp(memtable.bytesOf(source), sourceAt));
+  copyBytes(memtable.bytesOf(source), keyAt, sourceAt, copy, SOURCE_KEY_AT);
+  copyBytes(memtable.bytesOf(ref), recordAt, valueAt, copy, headAt);
+  return copy;
+}
+
+/** Returns the record that a well-formed copy stands for, or `undefined` if the memtable lacks its source. */
+export function recordOfCopy(
+  memtable: Memtable,
+  bytes: Uint8Array,
+  start: number,
+  end: number,
+): Uint8Array | undefined {
+  const headAt = start + SOURCE_KEY_AT + readU32(bytes, start);
+  const source = memtable.find(new EngineKey().pointAtEncoded(bytes, start + SOURCE_KEY_AT, headAt));
+  const valueBytes = winningSiblingValueLength(bytes, headAt);
+  if (source === 0 || soleValueBytes(memtable, source) !== valueBytes) return undefined;
+  const [from, sourceEnd] = [memtable.bytesOf(source), endOf(memtable, source)];
+  if (winningSiblingStamp(from, memtable.recordAt(source)) !== readU53(bytes, start + SOURCE_STAMP_AT))
+    return undefined;
+  const record = new Uint8Array(end - headAt + valueBytes);
+  copyBytes(bytes, headAt, end, record, 0);
+  copyBytes(from, sourceEnd - valueBytes, sourceEnd, record, end - headAt);
+  return record;
+}
+
+/** Returns the length of an entry's value, or -1 if the record has siblings, which follow the value. */
+function soleValueBytes(memtable: Memtable, ref: number): number {
+  const [bytes, at] = [memtable.bytesOf(ref), memtable.recordAt(ref)];
+  return siblingCount(bytes, at) === 1 ? winningSiblingValueLength(bytes, at) : -1;
+}
+
+function endOf(memtable: Memtable, ref: number): number {
+  return memtable.recordAt(ref) + memtable.recordBytes(ref);
+}
