@@ -45,6 +45,10 @@ export type {
   ViewRangeOptions,
 } from '@torc/client/api/views/json-view';
 export type { ExpiryOptions, PutManyOptions } from '@torc/client/api/views/backend';
+export type { FieldType, FieldValue, Index, Indexes } from '@torc/client/api/views/indexes/declaration';
+export type { Comparison, Condition, Filter } from '@torc/client/api/views/indexes/filter';
+export type { FindOptions } from '@torc/client/api/views/indexes/matches';
+export { DuplicateValue } from '@torc/client/api/views/indexes/claims';
 export { InvalidValue } from '@torc/client/api/views/codec/invalid-value';
 export type { EncodedViewOptions, ViewOptions } from '@torc/client/api/views/codec/json-codec';
 export type { SchemaIssue, SchemaResult, StandardSchema } from '@torc/client/api/views/codec/standard-schema';

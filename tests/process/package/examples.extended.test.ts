@@ -11,9 +11,10 @@ const run = promisify(execFile);
 
 const PRINTED: Readonly<Record<string, readonly string[]>> = {
   game: ['leaderboard: ada 30, bob 25', 'of five concurrent payments, 3 succeeded', 'coins: 10 and 190'],
-  'issue-tracker': ['embedded', 'ring', 'connection'].map(
-    (form) => `${form}: #45 to #26, #25 to #6, #5 to #1; by Ada: #20 #40; closed 000020`,
-  ),
+  'issue-tracker': ['embedded', 'ring', 'connection'].flatMap((form) => [
+    `${form}: #45 to #26, #25 to #6, #5 to #1; by Ada: #20 #40; closed 20`,
+    `${form}: 44 are open; Eve: the email is taken`,
+  ]),
   'sqlite-copy': ['after the listing: pen 2, lamp 30', 'after resuming: pen 2, tea 5'],
   'shopping-cart': [
     'before the cut: 1 book, 1 pen',

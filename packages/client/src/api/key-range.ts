@@ -30,11 +30,11 @@ export const LISTING_OPTIONS: KnownOptions<ListingOptions> = {
   ...CALL_OPTIONS,
 };
 
-/** Items in the order of their keys. It can be iterated once, and is not a snapshot. */
+/** Items in order. It can be iterated once, and is not a snapshot. */
 export interface Listing<T> extends AsyncGenerator<T, void, undefined> {
   /**
-   * Continues after the last item that was yielded. It can go into a URL, and reveals that item's key. It is
-   * `undefined` once the range has no further keys.
+   * Continues after the last item that was yielded. It can go into a URL, and reveals that item's key and sort
+   * value. It is `undefined` once there are no further items.
    */
   readonly cursor: string | undefined;
   /** Returns the remaining items. */
@@ -49,10 +49,19 @@ export interface KeyRangeRequest<Name> {
   keyOf(bound: Name): Uint8Array;
 }
 
-/** Yields the items of some keys, each with its key. It may skip keys. */
-export type ItemFetcher<T> = (keys: readonly Uint8Array[]) => AsyncIterable<KeyedItem<T>> | Iterable<KeyedItem<T>>;
+/** The rows of a listing, such as keys, in their order. */
+export interface Pages<Row> {
+  /** Whether there are no rows beyond the pages that have been read. */
+  readonly isAtEnd: boolean;
+  /** Returns at most `count` rows. The page may be empty before the end. */
+  nextPage(count: number): Promise<readonly Row[]>;
+  cursorAfter(row: Row): string;
+}
 
-type KeyedItem<T> = readonly [key: Uint8Array, item: T];
+/** Yields the items of some rows, each with its row. It may skip rows. */
+export type ItemFetcher<T, Row = Uint8Array> = (
+  rows: readonly Row[],
+) => AsyncIterable<readonly [Row, T]> | Iterable<readonly [Row, T]>;
 
 /** Published in `docs/reference/limits.md`. */
 const PAGE_KEYS = 1000;
@@ -64,7 +73,7 @@ const MAX_STALL_MS = 60_000;
 
 type KeyBound = Bound<Uint8Array> | undefined;
 
-export class KeyRange {
+export class KeyRange implements Pages<Uint8Array> {
   readonly #calls: StoreCalls;
   readonly #prefix: Uint8Array;
   readonly #type: readonly string[];
@@ -72,7 +81,6 @@ export class KeyRange {
   readonly #isReverse: boolean;
   #lower: KeyBound;
   #upper: KeyBound;
-  /** Whether the range has no keys beyond the pages that have been read. */
   isAtEnd = false;
 
   /** Throws `invalid` for crossed bounds, and for the cursor of another listing. */
@@ -179,21 +187,30 @@ export function listingOf<T, Name>(
   begin: () => { readonly calls: StoreCalls; readonly request: KeyRangeRequest<Name>; readonly fetch: ItemFetcher<T> },
   firstCursor: string | null | undefined,
 ): Listing<T> {
+  return listingOfPages(() => {
+    const { calls, request, fetch } = begin();
+    return { limit: request.options.limit, pages: KeyRange.of(calls, request), fetch };
+  }, firstCursor);
+}
+
+/** Like `listingOf`, for any source of pages. */
+export function listingOfPages<T, Row>(
+  begin: () => { readonly limit: number | undefined; readonly pages: Pages<Row>; readonly fetch: ItemFetcher<T, Row> },
+  firstCursor: string | null | undefined,
+): Listing<T> {
   let cursor = (): string | undefined => firstCursor ?? undefined;
   async function* items(): AsyncGenerator<T, void, undefined> {
-    const { calls, request, fetch } = begin();
-    const { limit } = request.options;
+    const { limit, pages, fetch } = begin();
     if (limit === 0) throw new TorcError('invalid', 'the limit must be at least 1');
-    const range = KeyRange.of(calls, request);
     let left = limit === undefined ? Infinity : Number(countWord('limit', limit));
-    // One more key than needed shows whether there is a further page.
-    for (let keys: readonly Uint8Array[] = []; keys.length > 0 || !range.isAtEnd;) {
-      if (keys.length === 0) keys = await range.nextPage(left + 1);
-      if (left === 0 && keys.length > 0) return;
-      const wanted = keys.slice(0, left);
-      keys = keys.slice(wanted.length);
-      for await (const [key, item] of fetch(wanted)) {
-        cursor = () => range.cursorAfter(key);
+    // One more row than needed shows whether there is a further page.
+    for (let rows: readonly Row[] = []; rows.length > 0 || !pages.isAtEnd;) {
+      if (rows.length === 0) rows = await pages.nextPage(left + 1);
+      if (left === 0 && rows.length > 0) return;
+      const wanted = rows.slice(0, left);
+      rows = rows.slice(wanted.length);
+      for await (const [row, item] of fetch(wanted)) {
+        cursor = () => pages.cursorAfter(row);
         left -= 1;
         yield item;
       }

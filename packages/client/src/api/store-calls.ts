@@ -100,9 +100,9 @@ export class StoreCalls {
     return access === 'current-read' ? reply : this.#delayClose(call, reply);
   }
 
-  /** Sends a read that has no key. Copy any bytes that you pass on. */
-  sendToAnyNode(words: Words, options: CallOptions): Promise<ScriptValue> {
-    const command: RawCommand = { words, key: undefined, access: 'read', mayBlock: false, runsScript: false };
+  /** Sends a read that has no key. With `mayBlock`, it delays no other call. Copy any bytes that you pass on. */
+  sendToAnyNode(words: Words, options: CallOptions, mayBlock = false): Promise<ScriptValue> {
+    const command: RawCommand = { words, key: undefined, access: 'read', mayBlock, runsScript: false };
     return this.run(options, false, (call) => this.submit(call, [], () => this.driver.command(command, call)));
   }
 

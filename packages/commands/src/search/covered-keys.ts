@@ -7,7 +7,7 @@
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { runEagerly } from '@torc/base/eager';
 import { ringPositionOf } from '@torc/base/position';
-import { HASH, JSON_DOCUMENT } from '@torc/base/record/value-type';
+import type { ValueType } from '@torc/base/record/value-type';
 import type { KeyWalkOptions } from '@torc/node/store/key-walk';
 import { coversKey, type Schema } from '@torc/search/index/schema';
 import { nameRangeAfter, nameRangeOfPrefix } from '@torc/storage/key-index/name-range';
@@ -18,6 +18,7 @@ import { errorReplyOfRejection } from '../render.ts';
 import { scanConsistencyLevelOf } from '../routing/levels.ts';
 import { MAX_RING_POSITION, PAGE_KEYS, scanRingKeys } from '../routing/ring-listing.ts';
 import type { SearchRun } from './search-run.ts';
+import { TYPE_OF_SOURCE } from './torc-documents.ts';
 
 /** A page may be empty, and may have keys of other types. */
 type PageVisitor = (keys: readonly Uint8Array[]) => Promise<void>;
@@ -29,17 +30,20 @@ export async function forEachCoveredPage(run: SearchRun, schema: Schema, visit: 
     const name = latin1Text(key);
     return name >= from && coversKey(schema, name);
   };
-  const scan = run.call.ringHost === undefined ? scanThisNode : scanRing;
-  await scan(run.call, async (keys) => {
+  const visitWanted: PageVisitor = async (keys) => {
     run.check();
     await visit(keys.filter(isWanted));
     run.check();
-  });
+  };
+  const { call } = run;
+  await (call.ringHost === undefined
+    ? scanThisNode(call, TYPE_OF_SOURCE[schema.source], visitWanted)
+    : scanRing(call, visitWanted));
 }
 
 /** Resolves to `undefined` at the end, or else to the name from which a scan must take over. */
 async function listInNameOrder(run: SearchRun, schema: Schema, visit: PageVisitor): Promise<string | undefined> {
-  const type = schema.source === 'HASH' ? HASH : JSON_DOCUMENT;
+  const type = TYPE_OF_SOURCE[schema.source];
   for (const prefix of disjointPrefixes(schema.prefixes).map(latin1Bytes)) {
     if (prefix.length > run.call.node.limits.keyBytes) continue;
     for (let range = nameRangeOfPrefix(prefix); ;) {
@@ -68,11 +72,11 @@ function disjointPrefixes(prefixes: readonly string[]): string[] {
   return disjoint;
 }
 
-async function scanThisNode({ db, node }: Call, visit: PageVisitor): Promise<void> {
+async function scanThisNode({ db, node }: Call, wanted: ValueType, visit: PageVisitor): Promise<void> {
   for (let start: Pick<KeyWalkOptions, 'from' | 'afterKey'> = { from: 0 }; ;) {
     const keys: Uint8Array[] = [];
     const next = await node.keys(db, { ...start, to: MAX_RING_POSITION, maxKeys: PAGE_KEYS }, (key, type) => {
-      if (type === HASH || type === JSON_DOCUMENT) keys.push(key.bytes.slice(key.start, key.end));
+      if (type === wanted) keys.push(key.bytes.slice(key.start, key.end));
       return false;
     });
     await visit(keys);

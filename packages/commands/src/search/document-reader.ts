@@ -1,11 +1,13 @@
 /** Reads the documents of given keys, a few requests at a time, and derives their rows. */
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
+import { JsonError, JsonLimitError } from '@torc/json/limits';
+import { minify } from '@torc/json/minify';
 import type { Steps } from '@torc/json/steps';
 import { quoted, refuse } from '@torc/search/errors';
-import type { Location } from '@torc/search/index/document';
+import type { Document, Location } from '@torc/search/index/document';
 import { PENDING_ROW, Row } from '@torc/search/index/row';
-import { buildRow } from '@torc/search/index/row-builder';
+import { buildRow, failedRow } from '@torc/search/index/row-builder';
 import type { Schema } from '@torc/search/index/schema';
 import { MAX_DERIVED_ROW_BYTES } from '@torc/search/limits';
 import type { Command } from '../command.ts';
@@ -36,7 +38,7 @@ export class DocumentReader {
 
   /** A hash is read whole, or only with the fields of the schema and those at `needed`. */
   constructor(run: SearchRun, schema: Schema, needed: readonly Location[] | 'all' = []) {
-    const isWhole = needed === 'all' || schema.source === 'JSON';
+    const isWhole = needed === 'all' || schema.source !== 'HASH';
     const locations = isWhole ? [] : [...Array.from(schema.fields.values(), ({ location }) => location), ...needed];
     this.#run = run;
     this.#schema = schema;
@@ -88,12 +90,31 @@ export class DocumentReader {
       if (key === undefined) throw new CodecError('a reply has more documents than keys');
       count += 1;
       if (stored === undefined) continue;
-      const { stamp, document, sizeBytes } = stored;
-      const [name, row] = [latin1Text(key), yield* buildRow(this.#schema, document, MAX_DERIVED_ROW_BYTES)];
+      const name = latin1Text(key);
+      const document = this.#schema.source === 'JSONSTRING' ? yield* canonical(name, stored.document) : stored.document;
+      const row =
+        document === undefined ? failedRow(0) : yield* buildRow(this.#schema, document, MAX_DERIVED_ROW_BYTES);
       if (row === PENDING_ROW) refuse(`the indexed fields of ${quoted(name)} exceed ${MAX_DERIVED_ROW_BYTES} bytes`);
-      visit({ name, stamp, document, sizeBytes, row: new Row(row) });
+      visit({
+        name,
+        stamp: stored.stamp,
+        document: document ?? stored.document,
+        sizeBytes: stored.sizeBytes,
+        row: new Row(row),
+      });
       yield;
     }
     return count;
+  }
+}
+
+/** Returns `undefined` for a string that is not JSON. One beyond a limit may be a match, so it fails the search. */
+function* canonical(name: string, document: Document): Steps<Document | undefined> {
+  try {
+    return 'json' in document ? { ...document, json: (yield* minify(document.json)).bytes } : document;
+  } catch (error) {
+    if (error instanceof JsonLimitError) refuse(`the string ${quoted(name)} cannot be searched: ${error.message}`);
+    if (!(error instanceof JsonError)) throw error;
+    return undefined;
   }
 }

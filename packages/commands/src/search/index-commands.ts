@@ -38,7 +38,7 @@ const ftCreate = defineSearchCommand(
     writes: true,
     summary: 'Defines an index over the hashes or JSON documents whose keys have certain prefixes.',
     syntax:
-      'index [ON <HASH | JSON>] [PREFIX {count:integer prefix ...}] [STOPWORDS {count:integer [word] ...}] [SCORE score:double] [LANGUAGE language] SCHEMA definition ...',
+      'index [ON <HASH | JSON | JSONSTRING>] [PREFIX {count:integer prefix ...}] [STOPWORDS {count:integer [word] ...}] [SCORE score:double] [LANGUAGE language] SCHEMA definition ...',
   },
   async (search) => {
     const { call, name, args } = search;

@@ -8,7 +8,8 @@ import { JsonText, type Kind } from '@torc/json/text';
 import { quoted, refuse } from '../errors.ts';
 import { numberIn, type Value } from '../values.ts';
 
-export const SOURCES = ['HASH', 'JSON'] as const;
+/** `JSONSTRING` is Torc's own: the documents are strings that hold JSON text. */
+export const SOURCES = ['HASH', 'JSON', 'JSONSTRING'] as const;
 export type Source = (typeof SOURCES)[number];
 
 /** An expiry of 0 means none. */

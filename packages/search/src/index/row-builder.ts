@@ -48,12 +48,17 @@ export function* buildRow(schema: Schema, document: Document, maxBytes: number =
   const indexing = builder.addFields(document, fields);
   for (;;) {
     const { value: isValid } = indexing.next();
-    if (isValid === false) return new RowWriter().finish({ hasFailed: true, validUntilMs, length: 0, maxFrequency: 0 });
+    if (isValid === false) return failedRow(validUntilMs);
     if (writer.sizeBytes > maxBytes) return PENDING_ROW;
     if (isValid === true) break;
     yield;
   }
   return writer.finish({ hasFailed: false, validUntilMs, length: builder.length, maxFrequency: builder.maxFrequency });
+}
+
+/** Returns the row of a document that the index omits. */
+export function failedRow(validUntilMs: number): Uint8Array {
+  return new RowWriter().finish({ hasFailed: true, validUntilMs, length: 0, maxFrequency: 0 });
 }
 
 class RowBuilder {

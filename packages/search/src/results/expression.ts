@@ -1,6 +1,6 @@
 /**
  * Compiles the expressions of `FILTER` and `APPLY` to closures. They have properties, numbers, strings, parameters and
- * operators, but no functions. A condition gives 1 or 0.
+ * operators, and `exists` is their only function. A condition gives 1 or 0.
  */
 import { quoted, refuse } from '../errors.ts';
 import { unescaped } from '../index/words.ts';
@@ -76,8 +76,9 @@ export function compileExpression(
     if (scanner.accept('@')) return property(scanner.word('a property'));
     if (scanner.peek() === '"' || scanner.peek() === "'") return constant(unescaped(scanner.quotation()));
     if (scanner.match(/NULL\b/iy) !== undefined) return constant(null);
+    if (scanner.match(/exists\s*\(\s*@/iy) !== undefined) return exists(scanner.word('a property'));
     const name = scanner.match(/\w+(?=\s*\()/y);
-    if (name !== undefined) refuse(`the function ${quoted(name)} is not supported: expressions have only operators`);
+    if (name !== undefined) refuse(`the function ${quoted(name)} is not supported: the only one is exists(@property)`);
     return constant(scanner.parameter() ?? scanner.fail('expected a property, a number or a string'));
   }
 
@@ -85,6 +86,12 @@ export function compileExpression(
     const slot = slotOf(name);
     return (record) =>
       record[slot] === undefined ? refuse(`a result has no value for the property ${quoted(name)}`) : record[slot];
+  }
+
+  function exists(name: string): Expression {
+    const slot = slotOf(name);
+    scanner.expect(')');
+    return (record) => Number(record[slot] !== undefined);
   }
 
   const expression = binary(0);

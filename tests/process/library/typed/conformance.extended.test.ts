@@ -11,6 +11,7 @@ import { type Cluster, cluster, open, type Torc } from 'torc';
 import { connect } from 'torc/client';
 import { describeChanges } from './changes.ts';
 import { describeTypedStore, promptly } from './conformance.ts';
+import { describeIndexedViews } from './indexed-views.ts';
 import { describeOrderedViews } from './ordered-views.ts';
 
 const timeoutMs = 30_000;
@@ -18,6 +19,7 @@ const timeoutMs = 30_000;
 function describeViews(newStore: Parameters<typeof describeTypedStore>[0]): void {
   describe('views', () => describeTypedStore(newStore));
   describe('ordered views', () => describeOrderedViews(newStore));
+  describe('indexed views', () => describeIndexedViews(newStore));
   describe('changes', () => describeChanges(newStore));
 }
 

@@ -4,6 +4,7 @@ import { after, before, describe, it } from 'node:test';
 import { open, type Torc } from 'torc';
 import { describeChanges } from './changes.ts';
 import { collect, describeTypedStore, times } from './conformance.ts';
+import { describeIndexedViews } from './indexed-views.ts';
 import { describeOrderedViews } from './ordered-views.ts';
 
 describe('a store in memory', () => {
@@ -12,6 +13,7 @@ describe('a store in memory', () => {
   after(() => torc.close());
   describe('views', () => describeTypedStore(() => torc.bucket('default')));
   describe('ordered views', () => describeOrderedViews(() => torc.bucket(0)));
+  describe('indexed views', () => describeIndexedViews(() => torc.bucket(0)));
   describe('changes', () => describeChanges(() => torc.bucket(0)));
 });
 

@@ -12,6 +12,7 @@ import {
   type Listing,
   LISTING_OPTIONS,
   listingOf,
+  listingOfPages,
   type ListingOptions,
   pagesOfKeys,
 } from '../key-range.ts';
@@ -29,10 +30,15 @@ import {
 import { type Bounds, BOUNDS_OPTIONS } from './bounds.ts';
 import { durationWord, entriesOf, expiryWords } from './command-words.ts';
 import { bytesIn } from './replies.ts';
-import type { JsonCodec } from './codec/json-codec.ts';
+import type { Codec } from './codec/json-codec.ts';
+import { checkedCodec } from './indexes/checked-codec.ts';
+import { Declaration, type FieldsOf, type Indexes, type OnlyFieldsOf } from './indexes/declaration.ts';
+import { type Filter, queryOf } from './indexes/filter.ts';
+import { countMatches, FIND_OPTIONS, type FindOptions, type Match, MatchPages } from './indexes/matches.ts';
+import { UniqueBackend } from './indexes/unique-backend.ts';
 import { PageSizer } from './page-sizer.ts';
 import { type SkipOptions, skipperOf } from './skip-invalid.ts';
-import type { StoreBackend } from './store-backend.ts';
+import { type StoreBackend, totalDeleted } from './store-backend.ts';
 
 /** The options of `JsonView.put`. */
 export interface JsonPutOptions extends CallOptions, ExpiryOptions {
@@ -87,18 +93,43 @@ export interface UpdateOptions extends CallOptions, ExpiryOptions {}
 
 /**
  * JSON values under a key prefix, created by `Store.json`. A value's key is the prefix followed by its id. Reads return
- * `T`, and writes take `Input`, which differs only if the schema has defaults or transformations.
+ * `T`, and writes take `Input`, which differs only if the schema has defaults or transformations. `Fields` has
+ * the fields that `withIndexes` has declared.
  */
-export class JsonView<T, Input = T> {
+export class JsonView<T, Input = T, Fields = unknown> {
   readonly prefix: string;
   readonly #backend: ViewBackend;
-  readonly #codec: JsonCodec<T, Input>;
+  readonly #codec: Codec<T, Input>;
+  readonly #declaration: Declaration | undefined;
 
   /** @internal */
-  constructor(backend: ViewBackend, prefix: string, codec: JsonCodec<T, Input>) {
+  constructor(backend: ViewBackend, prefix: string, codec: Codec<T, Input>, declaration?: Declaration) {
     this.prefix = prefix;
     this.#backend = backend;
     this.#codec = codec;
+    this.#declaration = declaration;
+  }
+
+  /**
+   * Returns a view of the same values that can `find` and `count` them by these fields. It sends nothing: the first
+   * query creates the index. Each declaration has its own, so processes with different ones do not disturb each other.
+   * A write fails with `InvalidValue` if a declared field has another type, or if the schema converts or computes it.
+   *
+   * With a `unique` field, every write is a transaction, and fails with `DuplicateValue` if another id holds the
+   * field's value. An id holds it from a write through such a view until it is deleted, expires or has another value.
+   * Values that were written earlier or in other ways are not checked and hold nothing, until they are written through
+   * this view, as by `update(id, (value) => value)`.
+   */
+  withIndexes<const Declared extends Indexes<T>>(
+    indexes: Declared & OnlyFieldsOf<T, Declared>,
+  ): JsonView<T, Input, FieldsOf<T, Declared>> {
+    this.#backend.checkArguments('withIndexes', arguments, 1);
+    const store = this.#backend.store('withIndexes');
+    if (this.#declaration !== undefined)
+      throw new TorcError('invalid', 'the view already has indexes: declare all fields in one call of withIndexes');
+    const declaration = new Declaration(this.prefix, indexes);
+    const backend = UniqueBackend.ifNeeded(store, declaration);
+    return new JsonView(backend, this.prefix, checkedCodec(this.#codec, declaration), declaration);
   }
 
   /** Returns the value, or `undefined` if the key does not exist. */
@@ -231,7 +262,29 @@ export class JsonView<T, Input = T> {
         throw new TorcError('invalid', `the option ${name} of clear is ${options[name]}: omit it to set no limit`);
     }
     const store = this.#backend.store('clear');
-    return store.deleteAll(pagesOfKeys(store.calls, this.#keysIn(options)), options);
+    const deleter = this.#backend instanceof UniqueBackend ? this.#backend : store;
+    return totalDeleted(deleter.deletePages(pagesOfKeys(store.calls, this.#keysIn(options)), options));
+  }
+
+  /**
+   * Lists the ids and values that match the filter, by default all, in the order of `orderBy` and then of their ids.
+   * Paging by `cursor` returns each value that stays unchanged exactly once. Every page reads all values of the view on
+   * the nodes. Queries see the stored JSON, without the schema's defaults. They omit a value that is not well-formed
+   * JSON, or in which a declared field has another type.
+   */
+  find(filter?: Filter<Fields>, options: FindOptions<Fields> = {}): Listing<[id: string, value: T]> {
+    return listingOfPages(() => {
+      this.#backend.checkArguments('find', arguments, 1, FIND_OPTIONS);
+      const store = this.#backend.store('find');
+      const pages = new MatchPages(store.calls, queryOf(this.#declared('find'), filter), options as FindOptions);
+      return { limit: options.limit, pages, fetch: (matches) => this.#entriesOf(store, matches, options) };
+    }, options?.cursor);
+  }
+
+  /** Returns the number of values that match the filter, by default all. It reads them as `find` does. */
+  async count(filter?: Filter<Fields>, options: CallOptions = {}): Promise<number> {
+    this.#backend.checkArguments('count', arguments, 1, CALL_OPTIONS);
+    return countMatches(this.#backend.store('count').calls, queryOf(this.#declared('count'), filter), options);
   }
 
   /**
@@ -271,9 +324,36 @@ export class JsonView<T, Input = T> {
   }
 
   /** Returns this view as a part of a transaction. Only calls on the returned view belong to the transaction. */
-  in(transaction: Transaction): Omit<JsonView<T, Input>, 'range' | 'entries' | 'clear' | 'watch' | 'in'> {
+  in(
+    transaction: Transaction,
+  ): Omit<JsonView<T, Input>, 'range' | 'entries' | 'clear' | 'watch' | 'in' | 'withIndexes' | 'find' | 'count'> {
     this.#backend.checkArguments('in', arguments, 1);
-    return new JsonView(transaction.backendFor(this.#backend), this.prefix, this.#codec);
+    const backend = UniqueBackend.ifNeeded(transaction.backendFor(this.#backend), this.#declaration);
+    return new JsonView(backend, this.prefix, this.#codec);
+  }
+
+  #declared(call: string): Declaration {
+    if (this.#declaration !== undefined) return this.#declaration;
+    throw new TorcError('invalid', `${call} needs a view with indexes: declare its fields with withIndexes`);
+  }
+
+  async *#entriesOf(
+    store: StoreBackend,
+    matches: readonly Match[],
+    options: EntriesOptions,
+  ): AsyncIterable<[Match, [id: string, value: T]]> {
+    const skipIfInvalid = skipperOf(options);
+    for (const match of matches) {
+      const id = utf8TextOf(match.id);
+      const entry =
+        id === undefined ? undefined : await skipIfInvalid(id, () => this.#entryOf(store, id, match.json, options));
+      if (entry !== undefined) yield [match, entry];
+    }
+  }
+
+  async #entryOf(store: StoreBackend, id: string, reply: ScriptValue, options: CallOptions): Promise<[string, T]> {
+    const value = this.#decode(reply, id);
+    return [id, (value instanceof Promise ? await store.deadline(options).limit(value) : value) as T];
   }
 
   #keysIn(options: ViewRangeOptions): KeyRangeRequest<string> {
@@ -299,10 +379,7 @@ export class JsonView<T, Input = T> {
   ): (keys: readonly Uint8Array[]) => AsyncIterable<ReadValue<T>> {
     const prefixBytes = this.#key('').length;
     const [sizer, skipIfInvalid] = [new PageSizer(), skipperOf(options)];
-    const decode = async (id: string, reply: ScriptValue): Promise<[string, T]> => {
-      const value = this.#decode(reply, id);
-      return [id, (value instanceof Promise ? await store.deadline(options).limit(value) : value) as T];
-    };
+    const decode = (id: string, reply: ScriptValue): Promise<[string, T]> => this.#entryOf(store, id, reply, options);
     return async function* (keys) {
       for (const [at, reply] of (
         await sizer.fetch((count) => store.readMany(keys.slice(0, count), options))

@@ -73,19 +73,10 @@ export class StoreBackend implements ViewBackend {
     });
   }
 
-  /** Deletes the keys of each page with one command, and returns the number that existed. */
-  async deleteAll(pages: AsyncIterable<readonly Uint8Array[]>, options: CallOptions): Promise<number> {
-    let count = 0;
-    try {
-      for await (const [first, ...others] of pages)
-        if (first !== undefined)
-          count += Number(await this.calls.send('write', first, ['DEL', first, ...others], options));
-      return count;
-    } catch (cause) {
-      if (count === 0 || !(cause instanceof TorcError)) throw cause;
-      const text = `clear failed after it had deleted ${count} values`;
-      throw new UnknownOutcome(undefined, `${text}: ${stripNothingWasWrittenClause(cause.message)}`, { cause });
-    }
+  /** Deletes the keys of each page with one command, and yields the number that existed. */
+  async *deletePages(pages: AsyncIterable<readonly Uint8Array[]>, options: CallOptions): AsyncIterable<number> {
+    for await (const [first, ...others] of pages)
+      if (first !== undefined) yield Number(await this.calls.send('write', first, ['DEL', first, ...others], options));
   }
 
   /**
@@ -145,6 +136,19 @@ export class StoreBackend implements ViewBackend {
       const text = `putMany failed after it had written ${writtenCount} of ${count} values`;
       throw new UnknownOutcome(undefined, `${text}: ${stripNothingWasWrittenClause(cause.message)}`, { cause });
     }
+  }
+}
+
+/** Adds up the values that the batches of a `clear` delete. */
+export async function totalDeleted(batches: AsyncIterable<number>): Promise<number> {
+  let count = 0;
+  try {
+    for await (const deletedCount of batches) count += deletedCount;
+    return count;
+  } catch (cause) {
+    if (count === 0 || !(cause instanceof TorcError)) throw cause;
+    const text = `clear failed after it had deleted ${count} values`;
+    throw new UnknownOutcome(undefined, `${text}: ${stripNothingWasWrittenClause(cause.message)}`, { cause });
   }
 }
 

@@ -33,6 +33,9 @@ type Outcome<T> = { readonly result: T } | { readonly error: unknown };
 /** Answers a read from the uncommitted writes of earlier transactions, or calls `fetch` to read from the store. */
 export type Predictor = (command: KeyCommand, fetch: () => Promise<ScriptValue>) => Promise<ScriptValue>;
 
+/** Adds commands to the draft, with the checks and further writes that they imply, and returns their replies. */
+export type WriteRule = (draft: Draft, commands: readonly KeyCommand[]) => Promise<readonly ScriptValue[]>;
+
 export class Attempt implements ViewBackend {
   readonly owner: StoreBackend;
   readonly draft: Draft;
@@ -138,15 +141,28 @@ export class Attempt implements ViewBackend {
     await this.#track(() => Promise.all(prepare().map((command) => this.#write(command))));
   }
 
-  /** The comparison fails only if the transaction itself has written the key while `apply` ran. */
+  /** Like `writeMany`. No other operation of the transaction takes effect while the rule runs. */
+  writeByRule(prepare: () => readonly PendingCommand[], rule: WriteRule): Promise<readonly ScriptValue[]> {
+    return this.#track(() => this.#writeByRule(prepare(), rule));
+  }
+
   update<R>(prepare: () => Change<R>): Promise<R> {
+    return this.#update(prepare, (command) => this.#write(command));
+  }
+
+  updateByRule<R>(prepare: () => Change<R>, rule: WriteRule): Promise<R> {
+    return this.#update(prepare, async (command) => (await this.#writeByRule([command], rule))[0] ?? null);
+  }
+
+  /** The comparison fails only if the transaction itself has written the key while `apply` ran. */
+  #update<R>(prepare: () => Change<R>, write: (command: KeyCommand) => Promise<ScriptValue>): Promise<R> {
     return this.#track(async () => {
       const change = prepare();
       for (;;) {
         this.#deadline.callOptions();
         const old = bytesIn(await this.#read(['GET', change.key]));
         const { bytes, result } = await change.apply(old);
-        if (bytes === undefined || (await this.#write(conditionalSet(change, old, bytes))) !== null) return result;
+        if (bytes === undefined || (await write(conditionalSet(change, old, bytes))) !== null) return result;
       }
     });
   }
@@ -175,7 +191,17 @@ export class Attempt implements ViewBackend {
   }
 
   #write(command: PendingCommand): Promise<ScriptValue> {
-    const done = this.#lastWrite.then(async () => this.draft.write(await whenPrepared(command)));
+    return this.#afterEarlierWrites(async () => this.draft.write(await whenPrepared(command)));
+  }
+
+  #writeByRule(commands: readonly PendingCommand[], rule: WriteRule): Promise<readonly ScriptValue[]> {
+    return this.#afterEarlierWrites(async () =>
+      rule(this.draft, await Promise.all(commands.map(async (command) => whenPrepared(command)))),
+    );
+  }
+
+  #afterEarlierWrites<T>(write: () => Promise<T>): Promise<T> {
+    const done = this.#lastWrite.then(write);
     this.#lastWrite = done.catch(() => {});
     return done;
   }

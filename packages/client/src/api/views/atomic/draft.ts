@@ -54,7 +54,21 @@ export class Draft {
   /** Returns the reply that the command would get after the writes so far. */
   async read(command: KeyCommand): Promise<ScriptValue> {
     const reply = replyAfter(this.#changed, command);
-    return reply === undefined ? this.#readStored(command) : reply;
+    return reply === undefined ? this.readStored(command) : reply;
+  }
+
+  /** Returns the reply without the writes so far. */
+  readStored(command: KeyCommand): Promise<ScriptValue> {
+    const id = idOf(command);
+    const known = this.#replies.get(id);
+    if (known !== undefined) return known;
+    this.#requireRoom();
+    const fetched = this.#fetch(command).then((reply) => {
+      this.reads.push({ command, reply });
+      return reply;
+    });
+    this.#replies.set(id, fetched);
+    return fetched;
   }
 
   /** Defers a write, and returns the part of its reply that the views use. Writes must not overlap. */
@@ -182,19 +196,6 @@ export class Draft {
     return isRead ? (await this.read(['GET', key])) !== null : (await this.read(['EXISTS', key])) === 1;
   }
 
-  #readStored(command: KeyCommand): Promise<ScriptValue> {
-    const id = idOf(command);
-    const known = this.#replies.get(id);
-    if (known !== undefined) return known;
-    this.#requireRoom();
-    const fetched = this.#fetch(command).then((reply) => {
-      this.reads.push({ command, reply });
-      return reply;
-    });
-    this.#replies.set(id, fetched);
-    return fetched;
-  }
-
   #defer(command: KeyCommand, type: KeyType | undefined): void {
     this.#requireRoom();
     this.writes.push({ command, type });
@@ -218,6 +219,8 @@ export function replyAfter(changes: ReadonlyMap<string, ChangedKey>, command: Ke
     requireType(key, changed, 'string');
     return changed.value === undefined ? null : bufferOf(changed.value);
   }
+  // A transaction's MGET has one key, which may hold any type.
+  if (name === 'MGET') return [changed.value === undefined ? null : bufferOf(changed.value)];
   if (name === 'EXISTS' && !isCollection(changed.type)) return changed.type === 'none' ? 0 : 1;
   const memberRead = MEMBER_READS[name];
   if (memberRead === undefined) {

@@ -191,6 +191,6 @@ export function expiringIncrementWords(key: Uint8Array, by: string, expiresInMs:
 }
 
 function itemsOf(reply: ScriptValue): Word[] {
-  const items = ([reply ?? []] as unknown[]).flat(MAX_REPLY_DEPTH) as (Uint8Array | string | number)[];
-  return items.map((item) => (isByteArray(item) ? item : String(item)));
+  const items = ([reply] as unknown[]).flat(MAX_REPLY_DEPTH) as (Uint8Array | string | number | null)[];
+  return items.filter((item) => item !== null).map((item) => (isByteArray(item) ? item : String(item)));
 }

@@ -67,7 +67,7 @@ export class Transaction {
   }
 
   /** Returns the backend for a view that so far uses `current`. @internal */
-  backendFor(current: ViewBackend): ViewBackend {
+  backendFor(current: ViewBackend): Attempt {
     if (current.store('in') === this.#attempt.owner) return this.#attempt;
     throw new TorcError('invalid', 'the view and the transaction must come from the same Store object');
   }

@@ -52,6 +52,9 @@ interface Prepared {
   readonly output?: unknown;
 }
 
+/** The operations that a view needs of a `JsonCodec`. */
+export type Codec<T, Input> = Pick<JsonCodec<T, Input>, 'decode' | 'encode' | 'update'>;
+
 export class JsonCodec<T, Input> {
   readonly #schema: StandardSchema | undefined;
   readonly #encode: ((value: never) => unknown) | undefined;
