@@ -1,6 +1,7 @@
 /** The search commands keep their promises on a ring, where the transcripts do not reach. */
 import assert from 'node:assert/strict';
 import { describe, test } from 'node:test';
+import { Refusal } from '@torc/base/errors';
 import { PROTOCOL } from '@torc/base/protocol';
 import { hasFormats } from '@torc/cluster/format-upgrades';
 import { SearchModel } from '@torc/testkit/search-model';
@@ -111,6 +112,49 @@ test('the work ends when its client leaves', async () => {
   await ring.world.pass(1000);
   assert.ok(Number(String(await ask(COUNT))) > DOCUMENT_COUNT / 2);
   assert.deepEqual(await ask('FT.DROPINDEX i DD', 'DBSIZE'), ['OK', 1]);
+});
+
+test('no delete of FT.DROPINDEX DD follows its error', async (t) => {
+  const ring = await SimRing.start({ unsharded: [], partitionBits: 4, replicaCount: 1, hasFixedLatency: true });
+  const ask = ring.pipeline('n1');
+  await ask(CREATE, ...Array.from({ length: 60 }, (_, n) => `HSET a:${n} n 1`), COUNT);
+  const keyCount = (id: string): number => ring.node(id).node.keyCount;
+  const before = keyCount('n1');
+  let atReply: { text: string; keyCount: number } | undefined;
+  const onReply = (bytes: Uint8Array): void => {
+    atReply = { text: Buffer.from(bytes).toString(), keyCount: keyCount('n2') };
+  };
+  ring.openSocket('n1', onReply).receive(Buffer.from('FT.DROPINDEX i DD\r\n'));
+  await ring.world.until(() => keyCount('n1') < before, { stepMs: 0.25 });
+  // The deletes on n3 fail at once, while those for n2 are delayed.
+  const cut = ring.cutOff('n2');
+  t.mock.method(ring.node('n3').node.engine, 'admit', () => {
+    throw new Refusal('unsupported', 'injected');
+  });
+  await ring.world.pass(200);
+  assert.ok(keyCount('n2') > 0);
+  cut.heal();
+  await ring.world.pass(10_000);
+  assert.match(atReply?.text ?? '', /^-.*injected/);
+  assert.equal(keyCount('n2'), atReply?.keyCount);
+});
+
+test('a flush drops an index whose creation its member has missed', async () => {
+  const ring = await SimRing.start({ hasFixedLatency: true });
+  await ring.stopNode('n3');
+  await ring.world.pass(3000);
+  assert.deepEqual(await ring.pipeline('n1')(CREATE), ['OK']);
+  await ring.startNode('n3');
+  assert.deepEqual(ring.node('n3').node.indexes.of(0), []);
+  assert.deepEqual(await ring.pipeline('n3')('FLUSHDB'), ['OK']);
+  assert.deepEqual(await ring.pipeline('n1')('FT._LIST'), [[]]);
+});
+
+test('a field whose path exceeds a limit fails the search, instead of omitting its document', async () => {
+  const ask = (await SimRing.start({ nodes: 1, replicaCount: 1 })).pipeline('n1');
+  await ask('JSON.SET flat $ []', `FT.CREATE i ON JSON SCHEMA $${'..*'.repeat(6)} AS n NUMERIC`);
+  assert.deepEqual(await ask(COUNT, `JSON.SET deep $ ${'['.repeat(100)}${']'.repeat(100)}`), [[1], 'OK']);
+  assert.match(String(await ask(COUNT)), /^-ERR .*(values|work)/);
 });
 
 test('definitions survive a restart of all members', async () => {
