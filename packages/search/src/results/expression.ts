@@ -76,7 +76,7 @@ export function compileExpression(
     if (scanner.accept('@')) return property(scanner.word('a property'));
     if (scanner.peek() === '"' || scanner.peek() === "'") return constant(unescaped(scanner.quotation()));
     if (scanner.match(/NULL\b/iy) !== undefined) return constant(null);
-    if (scanner.match(/exists\s*\(\s*@/iy) !== undefined) return exists(scanner.word('a property'));
+    if (scanner.match(/exists\s*\(\s*@/iy) !== undefined) return exists(scanner, slotOf);
     const name = scanner.match(/\w+(?=\s*\()/y);
     if (name !== undefined) refuse(`the function ${quoted(name)} is not supported: the only one is exists(@property)`);
     return constant(scanner.parameter() ?? scanner.fail('expected a property, a number or a string'));
@@ -88,12 +88,6 @@ export function compileExpression(
       record[slot] === undefined ? refuse(`a result has no value for the property ${quoted(name)}`) : record[slot];
   }
 
-  function exists(name: string): Expression {
-    const slot = slotOf(name);
-    scanner.expect(')');
-    return (record) => Number(record[slot] !== undefined);
-  }
-
   const expression = binary(0);
   if (scanner.peek() !== '') scanner.fail('expected an operator');
   return expression;
@@ -101,6 +95,13 @@ export function compileExpression(
 
 export function isTrue(value: Value): boolean {
   return value !== 0 && value !== '' && value !== null && value !== undefined;
+}
+
+/** Parses what follows `exists(@`. */
+function exists(scanner: Scanner, slotOf: (name: string) => number): Expression {
+  const slot = slotOf(scanner.word('a property'));
+  scanner.expect(')');
+  return (record) => Number(record[slot] !== undefined);
 }
 
 function constant(value: Value): Expression {

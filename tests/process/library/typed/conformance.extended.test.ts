@@ -35,6 +35,15 @@ describe('a standalone node', () => {
   describe('over the network', () => describeViews(async () => connect({ ...(await torc.listen()), timeoutMs })));
 });
 
+it('find fetches smaller pages if its values exceed the limit of a reply', async () => {
+  await using store = await open({ timeoutMs });
+  const view = store.json<{ n: number; text: string }>('k').withIndexes({ n: 'number' });
+  const text = 'x'.repeat(7 * 1024 * 1024);
+  for (let n = 0; n < 10; n += 1) await view.put(String(n), { n: -n, text });
+  const found = await view.find({}, { orderBy: 'n', limit: 16 }).toArray();
+  assert.equal(found.map(([id, value]) => value.text === text && id).join(''), '9876543210');
+});
+
 describe('a ring', () => {
   let ring: Cluster;
   let url: string;

@@ -3,17 +3,16 @@ import assert from 'node:assert/strict';
 import { it } from 'node:test';
 import { SimRandom } from '@torc/sim/random';
 import { SEED } from '@torc/testkit/seed';
-import { type JsonView, type Listing, open } from 'torc';
+import { type Listing, open } from 'torc';
 
 type Scalar = string | number | boolean;
 type Document = Record<string, Scalar | string[] | null>;
 
-const PIECES = [
-  ...['', ' ', ',', '|', '*', '"', "'", '\\', '{', '}', '$p0', '@f0', '-', '\0', '\n', ') | (', 'the'],
-  ...['a', 'A', 'ab', 'é', 'e\u0301', 'É', 'ß', '\uffff', '😀', '1', '1.0', '01', 'true', 'null', 'x'.repeat(200)],
-];
+const SYNTAX = ['', ' ', ',', '|', '*', '"', "'", '\\', '{', '}', '$p0', '@f0', '-', '\0', '\n', ') | (', 'the'];
+const ALIKE = ['a', 'A', 'ab', 'é', 'e\u0301', 'É', 'ß', '\uffff', '😀', '1', '1.0', '01', 'true', 'null'];
+const PIECES = [...SYNTAX, ...ALIKE, 'x'.repeat(200)];
 const NUMBERS = [0, 1, 0.1, 0.1 + 0.2, 0.3, 1 / 3, 5e-324, 1e-7, 2 ** 53, 2 ** 53 + 2, 2 ** 63, 2 ** 64, 1e21, 1e308];
-const [TEXT, NUMBER, FLAG, TAGS] = ['te"xt\\ é', "n']", '$flag', '*'];
+const [TEXT, NUMBER, FLAG, TAGS] = ['te"xt\\ é', "n']", '$flag', '*'] as const;
 const INDEXES = { [TEXT]: 'string', [NUMBER]: 'number', [FLAG]: 'boolean', [TAGS]: 'string[]' } as const;
 
 function compare(a: Scalar, b: Scalar): number {
@@ -79,7 +78,7 @@ class Generator {
 it(`queries and their pages agree with a plain filter (seed ${SEED})`, async () => {
   await using store = await open();
   const generator = new Generator();
-  const view: JsonView<unknown> = store.json('é *:').withIndexes(INDEXES);
+  const view = store.json('é *:').withIndexes(INDEXES);
   const documents = new Map(Array.from({ length: 60 }, () => [generator.scalar(TEXT) as string, generator.document()]));
   await view.putMany(documents);
   let matchCount = 0;

@@ -38,39 +38,49 @@ it('dates, nested fields and defaults are indexed, and a find returns what the s
   // @ts-expect-error The field has no such value.
   assert.equal(await orders.count({ state: 'lost' }), 0);
   const general: JsonView<z.output<typeof Order>, z.input<typeof Order>> = orders;
-  assert.equal(await general.count(), 2);
+  const untyped: JsonView<unknown> = general;
+  assert.equal(await untyped.count(), 2);
+});
+
+it('a default is found once an update has stored it', async () => {
+  const schema = z.object({ rank: z.number().default(7) });
+  const view = store.json('default:', { schema }).withIndexes({ rank: 'number' });
+  await store.put('default:a', '{}');
+  assert.equal(await view.count({ rank: 7 }), 0);
+  await view.update('a', (value) => value);
+  assert.equal(await view.count({ rank: 7 }), 1);
 });
 
 it('a wrong filter is an error that names its field', async () => {
-  // @ts-expect-error
+  // @ts-expect-error An unknown field.
   await assert.rejects(orders.count({ totl: 1 }), invalid(/"totl" in the filter has no index: the view declares/));
-  // @ts-expect-error
+  // @ts-expect-error A value of another type.
   await assert.rejects(orders.count({ total: '1' }), invalid(/"total" needs a finite number/));
-  // @ts-expect-error
+  // @ts-expect-error An undefined value.
   await assert.rejects(orders.count({ total: undefined }), invalid(/"total" is undefined/));
-  // @ts-expect-error
+  // @ts-expect-error An operator of strings.
   await assert.rejects(orders.count({ total: { startsWith: '1' } }), invalid(/cannot have "startsWith"/));
-  // @ts-expect-error
+  // @ts-expect-error Booleans have no bounds.
   await assert.rejects(orders.count({ isGift: { gt: false } }), invalid(/its operators are in, not/));
-  // @ts-expect-error
+  // @ts-expect-error An array needs has.
   await assert.rejects(orders.count({ tags: 'x' }), invalid(/use has/));
-  // @ts-expect-error
+  // @ts-expect-error A string is no date.
   await assert.rejects(orders.count({ at: { lt: '2020' } }), invalid(/"at" needs a Date/));
-  // @ts-expect-error
+  // @ts-expect-error The operand is no list.
   await assert.rejects(orders.count({ state: { in: 'open' } }), invalid(/needs an array/));
-  // @ts-expect-error
+  // @ts-expect-error The filter is no object.
   await assert.rejects(orders.count(null), invalid(/the filter must be an object/));
   await assert.rejects(orders.count({ total: {} }), invalid(/is empty/));
   await assert.rejects(orders.count({ total: Number.NaN }), invalid(/finite/));
   await assert.rejects(orders.count({ at: new Date(Number.NaN) }), invalid(/needs a Date/));
   await assert.rejects(orders.count({ 'address.city': '\ud800' }), invalid(/unpaired surrogate/));
-  await assert.rejects(plain.count(), invalid(/withIndexes/));
+  await assert.rejects(plain.count({ total: 1 }), invalid(/withIndexes/));
 });
 
 it('a wrong order, limit or cursor is an error', async () => {
-  // @ts-expect-error
+  // @ts-expect-error An unknown field.
   await assert.rejects(orders.find({}, { orderBy: 'id' }).next(), invalid(/"id" in orderBy has no index/));
-  // @ts-expect-error
+  // @ts-expect-error An array has no order.
   await assert.rejects(orders.find({}, { orderBy: 'tags' }).next(), invalid(/is an array/));
   await assert.rejects(orders.find({}, { limit: 0 }).next(), invalid(/at least 1/));
   const first = orders.find({}, { orderBy: 'total', limit: 1 });
@@ -85,18 +95,18 @@ it('a wrong order, limit or cursor is an error', async () => {
 });
 
 it('a wrong declaration is an error at once, or at the first write', async () => {
-  // @ts-expect-error
+  // @ts-expect-error An unknown type.
   assert.throws(() => plain.withIndexes({ total: 'int' }), invalid(/"total" needs one of the types/));
-  // @ts-expect-error
+  // @ts-expect-error Booleans cannot be unique.
   assert.throws(() => plain.withIndexes({ isGift: { type: 'boolean', unique: true } }), invalid(/cannot be unique/));
-  // @ts-expect-error
+  // @ts-expect-error An unknown option.
   assert.throws(() => plain.withIndexes({ total: { type: 'number', uniq: true } }), invalid(/no option "uniq"/));
-  // @ts-expect-error
+  // @ts-expect-error An unknown field.
   assert.throws(() => plain.withIndexes({ total: 'number', 'address.': 'string' }), invalid(/needs a property/));
   assert.throws(() => plain.withIndexes({}), invalid(/1 to 256 fields/));
   assert.throws(() => orders.withIndexes({ total: 'number' }), invalid(/already has indexes/));
   assert.throws(() => store.json().withIndexes({ n: { type: 'number', unique: true } }), invalid(/needs a prefix/));
-  // @ts-expect-error
+  // @ts-expect-error The field has another type.
   const mistyped = plain.withIndexes({ total: 'string' });
   await assert.rejects(
     mistyped.update('a', (order) => order),

@@ -5,20 +5,14 @@ import { TorcError } from '../errors.ts';
 const PAGE_VALUES = 256;
 
 export class PageSizer {
-  #count: number;
+  #count = PAGE_VALUES;
 
-  constructor(count: number = PAGE_VALUES) {
-    this.#count = count;
-  }
-
-  /** `isTooLarge` can exclude `invalid` errors that a smaller page would also get. */
-  async fetch<T>(page: (count: number) => Promise<T>, isTooLarge?: (error: TorcError) => boolean): Promise<T> {
+  async fetch<T>(page: (count: number) => Promise<T>): Promise<T> {
     for (; ; this.#count >>>= 1) {
       try {
         return await page(this.#count);
       } catch (error) {
         if (this.#count === 1 || !(error instanceof TorcError && error.code === 'invalid')) throw error;
-        if (isTooLarge?.(error) === false) throw error;
       }
     }
   }

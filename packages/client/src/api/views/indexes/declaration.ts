@@ -141,7 +141,9 @@ export function valueOf({ path }: Field, document: unknown): unknown {
   let value = document;
   for (const name of path) {
     if (typeof value !== 'object' || value === null || Array.isArray(value)) return undefined;
-    value = Object.hasOwn(value, name) ? (value as Record<string, unknown>)[name] : undefined;
+    // A schema may return an instance of a class, whose getters count as properties.
+    const isBuiltIn = name in Object.prototype && !Object.hasOwn(value, name);
+    value = isBuiltIn ? undefined : (value as Record<string, unknown>)[name];
   }
   return value ?? undefined;
 }

@@ -121,7 +121,7 @@ function operandOf(query: Query, field: Field, value: unknown): string {
   if (value === undefined) throw invalidCondition(field, 'is undefined: omit it, or use null for a missing field');
   const type = FIELD_TYPES[field.type === 'string[]' ? 'string' : field.type];
   if (!type.has(value)) throw invalidCondition(field, `needs ${type.text}`);
-  const text = field.type === 'date' ? (value as Date).toISOString() : String(value);
+  const text = field.type === 'date' ? (value as Date).toISOString() : (value as string | number | boolean).toString();
   return parameter(query, bytesOf('value', text));
 }
 

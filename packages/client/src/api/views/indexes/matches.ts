@@ -16,7 +16,6 @@ import type { KnownOptions } from '../../options.ts';
 import type { ScriptValue } from '../../script-value.ts';
 import type { StoreCalls } from '../../store-calls.ts';
 import type { Word } from '../backend.ts';
-import { PageSizer } from '../page-sizer.ts';
 import { bytesIn, listIn, pairsOf } from '../replies.ts';
 import type { SkipOptions } from '../skip-invalid.ts';
 import { type Declaration, type Field, quotedName, valueOf } from './declaration.ts';
@@ -60,6 +59,8 @@ export interface Match extends Position {
 
 /** Each page reads the whole view, so pages are large. Published in `docs/reference/limits.md`. */
 const PAGE_MATCHES = 10_000;
+/** A page that is too large has also read the view, so halving would be slow. */
+const PAGE_SHRINK_FACTOR = 8;
 /** An index may be dropped between its creation and the query. */
 const MAX_CREATIONS = 3;
 
@@ -73,7 +74,7 @@ export class MatchPages implements Pages<Match> {
   readonly #isReverse: boolean;
   /** Ties a cursor to the view and the order, but not to the other fields, so that it outlives a declaration. */
   readonly #scope: Uint8Array;
-  readonly #sizer = new PageSizer(PAGE_MATCHES);
+  #maxCount = PAGE_MATCHES;
   #last: Position | undefined;
 
   /** Throws `invalid` for an order without an index, and for the cursor of another listing. */
@@ -91,15 +92,21 @@ export class MatchPages implements Pages<Match> {
     this.#last = typeof cursor === 'string' ? this.#positionOf(cursor) : undefined;
   }
 
-  nextPage(wanted: number): Promise<readonly Match[]> {
-    return this.#sizer.fetch(async (fitting) => {
-      const count = Math.min(wanted, fitting);
-      const [, ...rows] = await aggregate(this.#calls, this.#query.declaration, this.#words(count), this.#options);
-      const matches = rows.map((row) => this.#matchIn(row));
-      this.isAtEnd = matches.length < count;
-      this.#last = matches.at(-1) ?? this.#last;
-      return matches;
-    }, isTooLarge);
+  /** Returns an empty page if `wanted` matches are too large for one reply. The next page is then smaller. */
+  async nextPage(wanted: number): Promise<readonly Match[]> {
+    const count = Math.min(wanted, this.#maxCount);
+    let reply: readonly ScriptValue[];
+    try {
+      reply = await aggregate(this.#calls, this.#query.declaration, this.#words(count), this.#options);
+    } catch (error) {
+      if (count === 1 || !(hasText(error, 'the results exceed') || hasText(error, 'the reply exceeds'))) throw error;
+      this.#maxCount = Math.ceil(count / PAGE_SHRINK_FACTOR);
+      return [];
+    }
+    const matches = reply.slice(1).map((row) => this.#matchIn(row));
+    this.isAtEnd = matches.length < count;
+    this.#last = matches.at(-1) ?? this.#last;
+    return matches;
   }
 
   cursorAfter({ id, sortValue }: Match): string {
@@ -189,10 +196,6 @@ async function aggregate(
       if (!isUnknown && !hasText(error, 'Index already exists')) throw error;
     }
   }
-}
-
-function isTooLarge(error: TorcError): boolean {
-  return /the results exceed|the reply exceeds/.test(error.message);
 }
 
 function hasText(error: unknown, text: string): boolean {
