@@ -74,6 +74,7 @@ it('a wrong filter is an error that names its field', async () => {
   await assert.rejects(orders.count({ total: Number.NaN }), invalid(/finite/));
   await assert.rejects(orders.count({ at: new Date(Number.NaN) }), invalid(/needs a Date/));
   await assert.rejects(orders.count({ 'address.city': '\ud800' }), invalid(/unpaired surrogate/));
+  // @ts-expect-error The view has no indexes.
   await assert.rejects(plain.count({ total: 1 }), invalid(/withIndexes/));
 });
 

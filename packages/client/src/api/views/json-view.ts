@@ -34,7 +34,14 @@ import type { Codec } from './codec/json-codec.ts';
 import { checkedCodec } from './indexes/checked-codec.ts';
 import { Declaration, type FieldsOf, type Indexes, type OnlyFieldsOf } from './indexes/declaration.ts';
 import { type Filter, queryOf } from './indexes/filter.ts';
-import { countMatches, FIND_OPTIONS, type FindOptions, type Match, MatchPages } from './indexes/matches.ts';
+import {
+  countMatches,
+  FIND_OPTIONS,
+  type FindOptions,
+  type Match,
+  MatchPages,
+  type SortableNames,
+} from './indexes/matches.ts';
 import { UniqueBackend } from './indexes/unique-backend.ts';
 import { PageSizer } from './page-sizer.ts';
 import { type SkipOptions, skipperOf } from './skip-invalid.ts';
@@ -272,11 +279,11 @@ export class JsonView<T, Input = T, Fields = unknown> {
    * the nodes. Queries see the stored JSON, without the schema's defaults. They omit a value that is not well-formed
    * JSON, or in which a declared field has another type.
    */
-  find(filter?: Filter<Fields>, options: FindOptions<Fields> = {}): Listing<[id: string, value: T]> {
+  find(filter?: Filter<Fields>, options: FindOptions<SortableNames<Fields>> = {}): Listing<[id: string, value: T]> {
     return listingOfPages(() => {
       this.#backend.checkArguments('find', arguments, 1, FIND_OPTIONS);
       const store = this.#backend.store('find');
-      const pages = new MatchPages(store.calls, queryOf(this.#declared('find'), filter), options as FindOptions);
+      const pages = new MatchPages(store.calls, queryOf(this.#declared('find'), filter), options);
       return { limit: options.limit, pages, fetch: (matches) => this.#entriesOf(store, matches, options) };
     }, options?.cursor);
   }

@@ -9,7 +9,7 @@ import { type Declaration, type Field, FIELD_TYPES, type FieldType, isPlainObjec
 
 /** Conditions on declared fields, all of which must hold. A condition that is `undefined` is an error. */
 export type Filter<Fields> = unknown extends Fields
-  ? unknown
+  ? never
   : { readonly [Name in keyof Fields]?: Condition<Fields[Name]> };
 
 /**

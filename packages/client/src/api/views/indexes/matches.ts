@@ -22,9 +22,9 @@ import { type Declaration, type Field, quotedName, valueOf } from './declaration
 import { aggregateWords, parameter, type Query } from './filter.ts';
 
 /** The options of `JsonView.find`. The timeout applies to each page. */
-export interface FindOptions<Fields = unknown> extends CallOptions, SkipOptions {
+export interface FindOptions<Name extends string = string> extends CallOptions, SkipOptions {
   /** A declared field other than an array. Values without it come last, even with `reverse`. Default: the id. */
-  readonly orderBy?: SortableNames<Fields> | undefined;
+  readonly orderBy?: Name | undefined;
   /** Starts at the highest value. Default: `false`. */
   readonly reverse?: boolean | undefined;
   /** The maximum number of items. Default: all. */
@@ -33,7 +33,7 @@ export interface FindOptions<Fields = unknown> extends CallOptions, SkipOptions 
   readonly cursor?: string | null | undefined;
 }
 
-type SortableNames<Fields> = string &
+export type SortableNames<Fields> = string &
   (unknown extends Fields
     ? string
     : { [Name in keyof Fields]: Fields[Name] extends readonly unknown[] ? never : Name }[keyof Fields]);
