@@ -92,8 +92,9 @@ export async function flushOnRing(call: Call, ringHost: RingAccess, dbs: readonl
   if (mayHaveHints) await ringHost.ring.mayHaveHints();
   // As in Redis, a flush resets every tracking client, whichever keys it has read.
   call.node.keyChanges.reset('flush');
-  // This member may have missed the creation of an index.
-  await call.node.indexes.refresh();
+  // This member may have missed the creation of an index. If it has never seen one, the flush needs no majority.
+  const { indexes } = call.node;
+  if (!(await indexes.refresh()) && indexes.document.value.length > 0) return renderError(INDEXES_NOT_DROPPED);
   return dropIndexesAfterFlush(call, dbs);
 }
 

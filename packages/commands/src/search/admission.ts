@@ -5,23 +5,38 @@ const MAX_RUNNING = 8;
 
 interface Admission {
   runningCount: number;
-  /** Each connection has at most one waiting search that has not timed out. */
-  readonly waiting: (() => void)[];
+  readonly waiting: Set<(isAdmitted: boolean) => void>;
 }
 
 const admissions = new WeakMap<object, Admission>();
 
-/** Runs the searches of a node in the order of their arrival. */
-export async function admitSearch<Result>(node: object, search: () => Promise<Result>): Promise<Result> {
-  const admission = admissions.getOrInsertComputed(node, () => ({ runningCount: 0, waiting: [] }));
+/**
+ * Runs the searches of a node in the order of their arrival. Resolves to `undefined` if the search was still waiting
+ * when `expiry` resolved.
+ */
+export async function admitSearch<Result>(
+  node: object,
+  expiry: Promise<void>,
+  search: () => Promise<Result>,
+): Promise<{ readonly result: Result } | undefined> {
+  const admission = admissions.getOrInsertComputed(node, () => ({ runningCount: 0, waiting: new Set() }));
+  const { waiting } = admission;
   if (admission.runningCount < MAX_RUNNING) admission.runningCount += 1;
-  else await new Promise<void>((resolve) => void admission.waiting.push(resolve));
+  else {
+    const turn = Promise.withResolvers<boolean>();
+    waiting.add(turn.resolve);
+    void expiry.then(() => waiting.delete(turn.resolve) && turn.resolve(false));
+    if (!(await turn.promise)) return undefined;
+  }
   try {
-    return await search();
+    return { result: await search() };
   } finally {
     // The next search inherits the place.
-    const next = admission.waiting.shift();
+    const [next] = waiting;
     if (next === undefined) admission.runningCount -= 1;
-    else next();
+    else {
+      waiting.delete(next);
+      next(true);
+    }
   }
 }

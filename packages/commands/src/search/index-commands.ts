@@ -86,7 +86,7 @@ const ftDropindex = defineSearchCommand(
       requireAccess(search, schema, KEY_READ_PERMISSION | KEY_WRITE_PERMISSION);
       // The definition goes last, so that the command can be repeated after a failure.
       const run = new SearchRun(call);
-      await run.within(() => deleteDocuments(run, schema));
+      await run.within(() => deleteDocuments(run, schema), { writes: true });
     }
     abortOnQuorumFailure(await call.node.indexes.drop(({ id }) => id === definition.id));
     return renderOk;

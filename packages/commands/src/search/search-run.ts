@@ -32,18 +32,22 @@ export class SearchRun {
 
   /**
    * Runs `work` when the node has room for another search. Settles like it, but rejects at the time limit even if the
-   * work is waiting for another node.
+   * work is waiting for another node. Work that `writes` is awaited instead, so that no write follows the reply.
    */
-  async within<Result>(work: () => Promise<Result>): Promise<Result> {
+  async within<Result>(work: () => Promise<Result>, options?: { readonly writes: boolean }): Promise<Result> {
     const { node, server } = this.call;
-    const { promise: timeout, reject } = Promise.withResolvers<never>();
-    const timer = server.clock.setTimer(this.#timeoutMs, () => reject(this.#timeoutError()));
-    const admitted = admitSearch(node, () => {
-      this.check();
-      return work();
-    });
+    const expiry = Promise.withResolvers<undefined>();
+    const timer = server.clock.setTimer(this.#timeoutMs, () => expiry.resolve(undefined));
+    const admitted = node.whileOpen(
+      admitSearch(node, expiry.promise, () => {
+        this.check();
+        return work();
+      }),
+    );
     try {
-      return await Promise.race([node.whileOpen(admitted), timeout]);
+      const outcome = await (options?.writes === true ? admitted : Promise.race([admitted, expiry.promise]));
+      if (outcome === undefined) throw this.#timeoutError();
+      return outcome.result;
     } finally {
       this.#isOver = true;
       timer.cancel();
