@@ -39,7 +39,7 @@ interface FlushMarkTracker {
 }
 
 export class PointWriter {
-  /** The active memtable. The engine replaces it when it freezes one. */
+  /** The active memtable. The engine calls `switchMemtable` when it freezes one. */
   memtable: Memtable;
   publishedRecords = 0;
   liveBytes: LiveBytesReporter | undefined;
@@ -47,9 +47,8 @@ export class PointWriter {
   readonly #log: CommitLog;
   readonly #flushMarks: FlushMarkTracker;
   readonly #format: DirectoryFormat;
-  /** The entry whose value the next large record probably has, and its memtable. */
+  /** The memtable entry whose value the next large record probably has, or 0. */
   #source = 0;
-  #sourceMemtable: Memtable | undefined;
 
   constructor(parts: EngineParts, log: CommitLog, flushMarks: FlushMarkTracker, format: DirectoryFormat) {
     this.memtable = parts.memtables.active.memtable;
@@ -59,13 +58,17 @@ export class PointWriter {
     this.#format = format;
   }
 
+  switchMemtable(memtable: Memtable): void {
+    this.memtable = memtable;
+    this.#source = 0;
+  }
+
   /**
    * Announces that the value of `key` is about to be written again, so that the log can name it instead of repeating
    * it. This is only a hint: the values are compared. Replication reads the log's entries, and needs them whole.
    */
   expectCopyOf(key: EngineKey): void {
     this.#source = this.#parts.pending.agreedBatch === undefined ? this.memtable.find(key) : 0;
-    this.#sourceMemtable = this.memtable;
   }
 
   /**
@@ -160,11 +163,11 @@ export class PointWriter {
     const { memtable } = this;
     const source = this.#source;
     this.#source = 0;
-    const isUsable = this.#sourceMemtable === memtable && this.#parts.pending.agreedBatch === undefined;
+    const isUsable = this.#parts.pending.agreedBatch === undefined;
     const copy = isUsable && memtable.isNewest(source) ? encodeCopy(memtable, ref, source) : undefined;
     if (copy === undefined) return false;
     this.#format.raise(FORMAT_VERSION_OF_RELEASE_0_7);
-    // A later version must not take the place of the source's entry, or precede this one.
+    // The earlier entries of both keys become final, because recovery reads the source at this point.
     this.#log.open.forget(source);
     this.#log.open.forget(ref);
     this.#log.admitEntry().appendCopy(change, memtable.wordsOf(ref), memtable.keyAt(ref), memtable.recordAt(ref), copy);

@@ -227,11 +227,11 @@ class MemtableSink implements EntrySink {
     this.#put(change, this.#key.pointAtEncoded(bytes, keyStart, recordStart), bytes, recordStart, recordEnd);
   }
 
-  /** A salvage skips a copy whose source was lost. */
+  /** A salvage skips a copy whose source was lost, and reports its batch. */
   copy(change: number, bytes: Uint8Array, keyStart: number, copyStart: number, copyEnd: number): void {
     if (copyStart - keyStart < KEY_PREFIX_BYTES) throw new RecordPatchMismatchError();
     const record = recordOfCopy(this.memtable, bytes, copyStart, copyEnd);
-    if (record === undefined) return this.#onMissingBase();
+    if (record === undefined) return this.#onMissingBase(this.#policy.gaps.at(-1)?.firstBatch === this.#batch);
     const key = this.#key.pointAtEncoded(bytes, keyStart, copyStart);
     this.memtable.copies.add(this.#put(change, key, record, 0, record.length));
   }
@@ -247,7 +247,7 @@ class MemtableSink implements EntrySink {
     if (found !== 0 && patch.fits(memtable.wordsOf(found), at, at + memtable.recordBytes(found))) {
       memtable.patch(found, patch, this.#batch);
       memtable.discardUndo();
-    } else this.#onMissingBase();
+    } else this.#onMissingBase(this.#policy.gaps.length > 0);
   }
 
   batch(batch: number): void {
@@ -269,9 +269,9 @@ class MemtableSink implements EntrySink {
     return ref;
   }
 
-  #onMissingBase(): void {
+  #onMissingBase(isReported: boolean): void {
     if (!this.#policy.salvage) throw new RecordPatchMismatchError();
-    if (this.#policy.gaps.length > 0) return;
+    if (isReported) return;
     const gap = { firstBatch: this.#batch, lastBatch: this.#batch };
     this.#policy.handle(new DamageError('log', 0, new RecordPatchMismatchError().message), gap);
   }

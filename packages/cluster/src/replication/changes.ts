@@ -163,7 +163,7 @@ export type TrailingScope = 'written' | 'earlier' | 'all';
 
 export interface TrailingEntrySource {
   /** While this is false, there are no entries to take. */
-  readonly hasBegun: boolean;
+  readonly hasDeferred: boolean;
   /** Returns the entries that must be added to the open append now, in order. */
   takeEntries(scope: TrailingScope): readonly TrailingEntry[];
 }

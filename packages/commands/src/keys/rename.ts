@@ -16,7 +16,7 @@ import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/slice
 import { copyKeyArg } from '../table/keys.ts';
 import { OK_REPLY, INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { readPagedStringInSteps } from '../values/paged-string-reads.ts';
-import { copyOfViewedValue } from '../values/rewrite.ts';
+import { copyOfViewedValue, expectCopyOfViewedValue } from '../values/rewrite.ts';
 
 const rename: CommandTableRow = {
   name: 'rename',
@@ -149,7 +149,8 @@ function* copyKey(call: Call, from: Place, to: Place, removes: boolean): TimeSli
   // As in Redis, the destination counts as a new key even if it replaces a value.
   const isNew = isNewKeyEventEnabled(call) && readKey(call, to.arg, to.db);
   const source = openCollectionOfAnyType(call, from.arg, from.db);
-  const value = copyOfViewedValue(call, from.arg, from.db);
+  expectCopyOfViewedValue(call, from.arg, from.db);
+  const value = copyOfViewedValue(call);
   const { expiresAtMs, type } = view;
   if (isNew) notifyKeyspaceEvent(call, 'new', to.arg, to.db);
   if (source !== undefined && type === PAGED_STRING && call.node.keepsSiblings(to.db)) {

@@ -8,7 +8,12 @@ import type { KeyReadResultView } from '@torc/node/store/views';
 import type { Call } from '../call.ts';
 import { runTimeSlicedSteps, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import { hasBufferedWrite, inWriteSet, moveIntoPages, shouldEditInPages } from './paged-string-edits.ts';
-import { copyOfViewedValue, MAX_REUSED_COPY_BYTES, replaceValueKeepingType } from './rewrite.ts';
+import {
+  copyOfViewedValue,
+  expectCopyOfViewedValue,
+  MAX_REUSED_COPY_BYTES,
+  replaceValueKeepingType,
+} from './rewrite.ts';
 
 /** Returns 0 if the key has no expiry. It must have a value. */
 export function keyExpiryOf({ type, bytes, valueStart, expiresAtMs }: KeyReadResultView): number {
@@ -27,7 +32,9 @@ export function setKeyExpiry(call: Call, expiresAtMs: number): void {
   // A string that the transaction has written is stored only once anyway.
   if (type === STRING && length >= minPagedBytes && !hasBufferedWrite(call) && shouldEditInPages(call, length, 0))
     return moveWithExpiry(call, length, expiresAtMs);
-  const value = copyOfViewedValue(call, 1, call.db);
+  // A copy takes new memory, whereas an expiry that is refreshed again and again is overwritten in place.
+  if (expiresAtMs === 0) expectCopyOfViewedValue(call, 1, call.db);
+  const value = copyOfViewedValue(call);
   replaceValueKeepingType(call, value, type === HASH ? setWholeHashExpiry(value, expiresAtMs) : expiresAtMs);
 }
 

@@ -14,15 +14,15 @@ export const MAX_REUSED_COPY_BYTES: number = 256 * 1024;
 
 let reusedCopy: ByteRange | undefined;
 
-/**
- * Copies the value that was just read from the key in argument `arg`, in order to write it again. The copy of a string
- * is valid only until the next call, or the next yield.
- */
-export function copyOfViewedValue(call: Call, arg: number, db: number): Uint8Array {
-  const { bytes, type, valueStart, valueEnd } = call.view;
+/** Announces that the value that was just read from the key in argument `arg` is about to be written again. */
+export function expectCopyOfViewedValue({ args, node, view }: Call, arg: number, db: number): void {
+  if (view.type === STRING && view.valueEnd - view.valueStart >= MIN_COPIED_BYTES)
+    node.engine.writer.expectCopyOf(copyKeyArg(args, db, arg));
+}
+
+/** Copies the value that was just read. The copy of a string is valid only until the next call, or the next yield. */
+export function copyOfViewedValue({ view: { bytes, type, valueStart, valueEnd } }: Call): Uint8Array {
   const length = valueEnd - valueStart;
-  if (type === STRING && length >= MIN_COPIED_BYTES)
-    call.node.engine.writer.expectCopyOf(copyKeyArg(call.args, db, arg));
   if (type !== STRING || length <= MAX_SLAB_ARRAY_BYTES || length > MAX_REUSED_COPY_BYTES)
     return copyToSlab(bytes, valueStart, valueEnd);
   reusedCopy ??= ByteRange.of(new Uint8Array(MAX_REUSED_COPY_BYTES));

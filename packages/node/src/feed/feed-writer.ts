@@ -70,7 +70,7 @@ class UnloggedChanges implements LogId {
 
 export class FeedWriter implements TrailingEntrySource {
   /** Whether any names have ever been deferred. */
-  hasBegun = false;
+  hasDeferred = false;
   /** The number of entries that this node has appended since it started. */
   appendedEntries = 0;
   readonly #deps: FeedDeps;
@@ -118,7 +118,7 @@ export class FeedWriter implements TrailingEntrySource {
       if (isBatch) this.#logDeferred();
       if (this.#unlogged.length === 0) return;
       if (isBatch ? isLateAtCuts : isLate) this.#logLater();
-      else if (!isBatch && this.#mayDefer()) this.#hasEnded = this.hasBegun = true;
+      else if (!isBatch && this.#mayDefer()) this.#hasEnded = this.hasDeferred = true;
       else this.#logAll();
     };
   }

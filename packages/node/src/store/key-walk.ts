@@ -39,7 +39,7 @@ export interface KeyWalkOptions {
    * The number of live keys to examine for one page, or Infinity to read the whole range. See `maxOvershootOf`.
    */
   readonly maxKeys: number;
-  /** If set, the visitor must ignore the keys without this prefix. It gets only some of them, even deleted ones. */
+  /** If set, the visitor must ignore the keys without this prefix, which may be omitted or outdated. */
   readonly namePrefix?: Uint8Array | undefined;
   /** Called for each expired key that is still stored. */
   readonly onExpired?: ((key: EngineKey) => void) | undefined;

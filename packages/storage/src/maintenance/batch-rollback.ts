@@ -179,7 +179,7 @@ class ReplacedSink implements EntrySink {
     this.records.get(this.#find(bytes, keyStart, start))?.apply(this.#patch.pointAt(bytes, start, end));
   }
 
-  /** The memtable saves a copy before it is overwritten, so only a later entry can be the one to restore. */
+  /** A record that was logged as a copy is restored from memory, so only a later entry can be needed here. */
   copy(_change: number, bytes: Uint8Array, keyStart: number, copyStart: number): void {
     const record = this.records.get(this.#find(bytes, keyStart, copyStart));
     if (record !== undefined) record.sizeBytes = -1;

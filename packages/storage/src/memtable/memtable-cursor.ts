@@ -32,7 +32,7 @@ const MAX_FILTERED_RUN = 32;
 
 /**
  * Lets a cursor omit keys whose names lack a prefix. Older versions of those keys may then appear from other sources,
- * so the reader must ignore all keys without the prefix. It may shorten the prefix before a seek.
+ * so the reader must ignore all keys without the prefix. The reader may shorten the prefix before a seek.
  */
 export interface NameFilter {
   prefix: Uint8Array;

@@ -210,7 +210,7 @@ export class Leader {
     const sizeBytes = whole.end - whole.start;
     assert(sizeBytes <= options.messageBytes, 'the changes of one command fit into an append');
     if (!isTrailing) {
-      if (store.trailing?.hasBegun === true) this.#appendTrailingEntries('written');
+      if (store.trailing?.hasDeferred === true) this.#appendTrailingEntries('written');
       if (this.#streams.pending.length > 0)
         this.#makeRoom(roomBeforeEntry(sizeBytes, requests, options.messageBytes), 'earlier');
     }
@@ -380,7 +380,7 @@ export class Leader {
   flush(): void {
     const { horizon, store, ownStream } = this.#context;
     const { lagging, pending } = this.#streams;
-    if (store.trailing?.hasBegun === true) this.#appendTrailingEntries('all');
+    if (store.trailing?.hasDeferred === true) this.#appendTrailingEntries('all');
     if (lagging.size > 0) for (const stream of lagging) this.#catchUp.advance(stream);
     if (horizon.stamp > ownStream.horizon) this.#raiseHorizon();
     if (this.#turnHasAppend) this.#trackOwnSync(ownStream.number);
@@ -427,7 +427,7 @@ export class Leader {
   /** Sends the append being assembled. Later entries get the next append number. */
   sendAppend(scope: TrailingScope = 'all'): void {
     const { nowMs, outbox, ownStream, store } = this.#context;
-    if (store.trailing?.hasBegun === true) this.#appendTrailingEntries(scope);
+    if (store.trailing?.hasDeferred === true) this.#appendTrailingEntries(scope);
     this.#isAppendOpen = false;
     if (this.#streams.pending.length === 0) return;
     const { committed, horizon, number } = ownStream;
