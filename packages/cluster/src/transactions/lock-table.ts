@@ -66,6 +66,7 @@ export class WaitQueue {
   update(state: WaitState): void {
     if (this.#state === 'ended') return;
     this.#state = state;
+    if (this.isEmpty) return;
     const waiters = this.#waiters.sort((a, b) => a.stamp - b.stamp);
     this.#waiters = [];
     for (const { wake } of waiters) wake(outcomeOf(state));
@@ -87,25 +88,31 @@ export interface SlotLock {
   /** The keys that the transaction writes. Undefined until the lock is prepared. */
   written: ReadonlySet<string> | undefined;
   /** The monotonic time of the first grant. Used only to report contention. */
-  grantedMs?: number;
+  grantedMs: number | undefined;
 }
 
 /** The locks that one transaction has on this node. */
 export interface TransactionLocks {
   readonly transaction: TransactionInfo;
-  readonly locks: Set<SlotLock>;
+  readonly locks: Map<SlotId, SlotLock>;
   /** The time since the transaction was last heard from. The caller advances it, and resolving an intent resets it. */
   silentMs: number;
 }
 
-interface LockedSlot {
-  readonly byTransaction: Map<string, SlotLock>;
-  readonly byKey: Map<string, SlotLock>;
+/** A slot that has had several locks at once. Most have only one, whose own keys then serve as the index. */
+class SharedSlot {
+  readonly locks = new Set<SlotLock>();
+  readonly byKey = new Map<string, SlotLock>();
+
+  constructor(first: SlotLock) {
+    this.locks.add(first);
+    for (const key of first.keys) this.byKey.set(key, first);
+  }
 }
 
 export class LockTable {
   readonly #all = new Set<SlotLock>();
-  readonly #slots = new Map<SlotId, LockedSlot>();
+  readonly #slots = new Map<SlotId, SlotLock | SharedSlot>();
   readonly #partitions = new Map<number, Set<SlotLock>>();
   readonly #transactions = new Map<string, TransactionLocks>();
   /** For each lock that lacks keys, the first of them and the lock for which it waits. */
@@ -132,13 +139,20 @@ export class LockTable {
     return this.#waits.size;
   }
 
-  /** Returns the locks of a slot by key, or `undefined` if it has none. */
-  in(slot: SlotId): ReadonlyMap<string, SlotLock> | undefined {
-    return this.#slots.get(slot)?.byKey;
+  hasLocksIn(slot: SlotId): boolean {
+    return this.#slots.has(slot);
+  }
+
+  holderOf(slot: SlotId, key: string): SlotLock | undefined {
+    const locked = this.#slots.get(slot);
+    if (locked instanceof SharedSlot) return locked.byKey.get(key);
+    return locked?.keys.has(key) === true ? locked : undefined;
   }
 
   locksIn(slot: SlotId): SlotLock[] {
-    return [...(this.#slots.get(slot)?.byTransaction.values() ?? [])];
+    const locked = this.#slots.get(slot);
+    if (locked === undefined) return [];
+    return locked instanceof SharedSlot ? [...locked.locks] : [locked];
   }
 
   locksInPartition(partition: number): SlotLock[] {
@@ -146,17 +160,28 @@ export class LockTable {
   }
 
   find(slot: SlotId, transactionId: string): SlotLock | undefined {
-    return this.#slots.get(slot)?.byTransaction.get(transactionId);
+    return this.#transactions.get(transactionId)?.locks.get(slot);
   }
 
   /** Adds a lock without keys. */
-  open({ transaction, slot, partition, token }: Omit<SlotLock, 'keys' | 'queue' | 'written'>): SlotLock {
-    const locked = this.#slots.get(slot) ?? { byTransaction: new Map(), byKey: new Map() };
-    assert(!locked.byTransaction.has(transaction.id), 'a transaction has at most one lock in a slot');
+  open({
+    transaction,
+    slot,
+    partition,
+    token,
+  }: Pick<SlotLock, 'transaction' | 'slot' | 'partition' | 'token'>): SlotLock {
     const keys = new Set<string>();
-    const lock: SlotLock = { transaction, slot, partition, token, keys, queue: new WaitQueue(), written: undefined };
-    this.#slots.set(slot, locked);
-    locked.byTransaction.set(transaction.id, lock);
+    const queue = new WaitQueue();
+    const lock: SlotLock = {
+      transaction,
+      slot,
+      partition,
+      token,
+      keys,
+      queue,
+      written: undefined,
+      grantedMs: undefined,
+    };
     this.#all.add(lock);
     this.#addToIndexes(lock);
     this.#onChange();
@@ -169,18 +194,19 @@ export class LockTable {
    */
   extend(lock: SlotLock, keys: readonly string[]): SlotLock | undefined {
     assert(this.#all.has(lock) && lock.written === undefined, 'only an open lock can gain keys');
-    const { byKey } = this.#slots.get(lock.slot) as LockedSlot;
+    const locked = this.#slots.get(lock.slot);
+    const byKey = locked instanceof SharedSlot ? locked.byKey : undefined;
     this.#waits.delete(lock);
     let obstacle: SlotLock | undefined;
     for (const key of keys) {
-      const holder = byKey.get(key);
+      const holder = byKey?.get(key);
       if (holder === lock) continue;
       if (holder !== undefined && !this.preempt(holder, isOlder(holder.transaction, lock.transaction))) {
         if (obstacle === undefined) this.#waits.set(lock, { key, obstacle: holder });
         obstacle ??= holder;
         continue;
       }
-      byKey.set(key, lock);
+      byKey?.set(key, lock);
       lock.keys.add(key);
     }
     return obstacle;
@@ -202,15 +228,8 @@ export class LockTable {
 
   end(lock: SlotLock): void {
     if (!this.#all.delete(lock)) return;
-    const { byKey, byTransaction } = this.#slots.get(lock.slot) as LockedSlot;
-    for (const key of lock.keys) {
-      assert(byKey.get(key) === lock, 'a key has at most one lock');
-      byKey.delete(key);
-    }
     this.#waits.get(lock)?.obstacle.queue.withdraw(lock);
     this.#waits.delete(lock);
-    byTransaction.delete(lock.transaction.id);
-    if (byTransaction.size === 0) this.#slots.delete(lock.slot);
     this.#removeFromIndexes(lock);
     if (!lock.queue.isEmpty) this.#passWaitersOn(lock);
     lock.queue.update('ended');
@@ -218,21 +237,39 @@ export class LockTable {
   }
 
   #addToIndexes(lock: SlotLock): void {
-    const { partition, transaction } = lock;
-    const held = this.#transactions.get(transaction.id) ?? { transaction, locks: new Set(), silentMs: 0 };
-    held.locks.add(lock);
-    this.#transactions.set(transaction.id, held);
-    this.#partitions.set(partition, (this.#partitions.get(partition) ?? new Set<SlotLock>()).add(lock));
+    const { partition, slot, transaction } = lock;
+    const held = this.#transactions.getOrInsertComputed(transaction.id, () => ({
+      transaction,
+      locks: new Map(),
+      silentMs: 0,
+    }));
+    assert(!held.locks.has(slot), 'a transaction has at most one lock in a slot');
+    held.locks.set(slot, lock);
+    this.#partitions.getOrInsertComputed(partition, () => new Set()).add(lock);
+    const locked = this.#slots.getOrInsert(slot, lock);
+    if (locked === lock) return;
+    const shared = locked instanceof SharedSlot ? locked : new SharedSlot(locked);
+    shared.locks.add(lock);
+    this.#slots.set(slot, shared);
   }
 
   #removeFromIndexes(lock: SlotLock): void {
-    const held = this.#transactions.get(lock.transaction.id) as TransactionLocks;
-    held.locks.delete(lock);
+    const { partition, slot, transaction } = lock;
+    const held = this.#transactions.get(transaction.id) as TransactionLocks;
+    held.locks.delete(slot);
     if (lock.written !== undefined) held.silentMs = 0;
-    if (held.locks.size === 0) this.#transactions.delete(lock.transaction.id);
-    const inPartition = this.#partitions.get(lock.partition) as Set<SlotLock>;
-    inPartition.delete(lock);
-    if (inPartition.size === 0) this.#partitions.delete(lock.partition);
+    if (held.locks.size === 0) this.#transactions.delete(transaction.id);
+    this.#partitions.get(partition)?.delete(lock);
+    const locked = this.#slots.get(slot);
+    if (locked instanceof SharedSlot) {
+      for (const key of lock.keys) {
+        assert(locked.byKey.get(key) === lock, 'a key has at most one lock');
+        locked.byKey.delete(key);
+      }
+      locked.locks.delete(lock);
+      if (locked.locks.size > 0) return;
+    }
+    this.#slots.delete(slot);
   }
 
   #passWaitersOn(ended: SlotLock): void {

@@ -145,6 +145,11 @@ export type TransactionRequest =
   /** Answered when the partition's last entry is on as many replicas as the request's level requires. */
   | { readonly type: 'replicate' };
 
+export interface AddressedRequest {
+  readonly slot: SlotId;
+  readonly request: TransactionRequest;
+}
+
 export interface Granted {
   readonly type: 'granted';
   readonly token: string;

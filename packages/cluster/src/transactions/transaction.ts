@@ -10,6 +10,7 @@
 import { assert } from '@torc/base/assert';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
 import type {
+  AddressedRequest,
   Granted,
   Refused,
   SlotChanges,
@@ -20,13 +21,24 @@ import type {
   Wanted,
 } from './messages.ts';
 
-/** Sends a request to the leader of a slot, and repeats it after a failover. It resolves to `refused` on a timeout. */
-export type SendToSlot = (slot: SlotId, request: TransactionRequest) => Promise<TransactionResponse>;
+/**
+ * Sends each step to the leader of its slot, and repeats it after a failover. Resolves to all responses, in order. A
+ * step that times out gets `refused`. `onResponse` is called as each response arrives, but never within this call.
+ */
+export type SendSteps = (
+  steps: readonly AddressedRequest[],
+  onResponse?: (slot: SlotId, response: TransactionResponse) => void,
+) => Promise<TransactionResponse[]>;
+
+export interface TransactionPorts {
+  readonly send: SendSteps;
+  /** Sends a `resolve` that aborts the transaction, and does not wait for the responses. */
+  release(slots: readonly SlotId[], request: TransactionRequest): void;
+  readonly probe: TestInstrumentationProbe;
+}
 
 /** Thrown by each step of a transaction that has aborted. See `Transaction.refusal`. */
 export const TRANSACTION_ABORTED: Error = new Error('the transaction has aborted');
-
-type Requests = readonly (readonly [SlotId, TransactionRequest])[];
 
 export class Transaction {
   readonly info: TransactionInfo;
@@ -37,16 +49,14 @@ export class Transaction {
   isBusy = false;
   /** Whether the transaction has aborted because a busy script had locked one of its keys. */
   hasMetBusyScript = false;
-  readonly #send: SendToSlot;
-  readonly #probe: TestInstrumentationProbe;
+  readonly #ports: TransactionPorts;
   /** The lock token of each slot in which a lock was requested, or `undefined` until that lock is granted. */
   readonly #tokens = new Map<SlotId, string | undefined>();
   #isPrepared = false;
 
-  constructor(info: TransactionInfo, send: SendToSlot, probe: TestInstrumentationProbe) {
+  constructor(info: TransactionInfo, ports: TransactionPorts) {
     this.info = info;
-    this.#send = send;
-    this.#probe = probe;
+    this.#ports = ports;
   }
 
   /** The locked slots other than the primary. */
@@ -65,19 +75,35 @@ export class Transaction {
   }
 
   /** Locks keys, and resolves to the records of each slot, in order. */
-  async acquire(wanted: ReadonlyMap<SlotId, Wanted>): Promise<Granted[]> {
-    const requests = [...wanted].map(([slot, keys]) => {
-      const token = this.#tokens.get(slot);
-      this.#tokens.set(slot, token);
-      return [slot, { ...keys, type: 'acquire', transaction: this.info, token }] as const;
-    });
-    return (await this.#sendAll(requests)).filter((response) => response.type === 'granted');
+  acquire(wanted: ReadonlyMap<SlotId, Wanted>): Promise<Granted[]> {
+    const steps: AddressedRequest[] = [];
+    for (const [slot, one] of wanted) {
+      const token = this.#tokens.getOrInsert(slot, undefined);
+      const { keys, needsValue, valueBytes, isForScript, page, optionalPages, collectionBytes } = one;
+      const transaction = this.info;
+      steps.push({
+        slot,
+        request: {
+          type: 'acquire',
+          transaction,
+          token,
+          keys,
+          needsValue,
+          valueBytes,
+          isForScript,
+          page,
+          optionalPages,
+          collectionBytes,
+        },
+      });
+    }
+    return this.#sendAll(steps) as Promise<Granted[]>;
   }
 
   /** Ends a transaction that wrote nothing. If this resolves, all its locks were held at one moment. */
   async validate(): Promise<void> {
-    if (this.#probe.planted('read-only-unchecked')) return this.abort();
-    await this.#sendAll([...this.#tokens.keys()].map((slot) => [slot, this.#validation(slot)]));
+    if (this.#ports.probe.planted('read-only-unchecked')) return this.abort();
+    await this.#sendAll([...this.#tokens.keys()].map((slot) => ({ slot, request: this.#validation(slot) })));
     this.isOpen = false;
   }
 
@@ -85,10 +111,11 @@ export class Transaction {
   async prepare(changesOf: (slot: SlotId) => SlotChanges, needsRoom: boolean): Promise<void> {
     const requestFor = (slot: SlotId): TransactionRequest => {
       const changes = changesOf(slot);
-      if (changes.writes.length === 0 && this.#probe.planted('reader-not-prepared')) return this.#validation(slot);
+      if (changes.writes.length === 0 && this.#ports.probe.planted('reader-not-prepared'))
+        return this.#validation(slot);
       return { type: 'prepare', id: this.info.id, token: this.tokenOf(slot), changes, needsRoom };
     };
-    await this.#sendAll(this.participants.map((slot) => [slot, requestFor(slot)]));
+    await this.#sendAll(this.participants.map((slot) => ({ slot, request: requestFor(slot) })));
     this.#isPrepared = true;
   }
 
@@ -102,7 +129,7 @@ export class Transaction {
   abort(): void {
     if (!this.isOpen) return;
     this.isOpen = false;
-    for (const slot of this.#tokens.keys()) this.#release(slot);
+    this.#release([...this.#tokens.keys()]);
   }
 
   requireOpen(): void {
@@ -113,27 +140,24 @@ export class Transaction {
     return { type: 'validate', id: this.info.id, token: this.tokenOf(slot) };
   }
 
-  #release(slot: SlotId): void {
-    void this.#send(slot, { type: 'resolve', id: this.info.id, isCommitted: false });
+  #release(slots: readonly SlotId[]): void {
+    this.#ports.release(slots, { type: 'resolve', id: this.info.id, isCommitted: false });
   }
 
   /** Waits for all responses even after an abort, so that the next attempt starts when its slots have leaders. */
-  async #sendAll(requests: Requests): Promise<TransactionResponse[]> {
+  async #sendAll(steps: readonly AddressedRequest[]): Promise<TransactionResponse[]> {
     this.requireOpen();
-    const responses = await Promise.all(
-      requests.map(async ([slot, request]) => this.#onResponse(slot, await this.#send(slot, request))),
-    );
+    const responses = await this.#ports.send(steps, (slot, response) => this.#onResponse(slot, response));
     this.requireOpen();
     return responses;
   }
 
-  #onResponse(slot: SlotId, response: TransactionResponse): TransactionResponse {
+  #onResponse(slot: SlotId, response: TransactionResponse): void {
     if (response.type === 'refused') this.refusal ??= response;
     if (response.type === 'busy') this.hasMetBusyScript = true;
     if (response.type !== 'granted' && response.type !== 'ok') this.abort();
     // The request may have waited, and have taken its lock after the abort had passed.
-    else if (!this.isOpen) this.#release(slot);
+    else if (!this.isOpen) this.#release([slot]);
     else if (response.type === 'granted') this.#tokens.set(slot, response.token);
-    return response;
   }
 }

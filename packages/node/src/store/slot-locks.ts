@@ -71,7 +71,8 @@ export class SlotLocks {
   }
 
   lockOf(key: EngineKey): SlotLock | undefined {
-    return this.table.in(this.slotOf(key))?.get(keyNameOf(key));
+    const slot = this.slotOf(key);
+    return this.table.hasLocksIn(slot) ? this.table.holderOf(slot, keyNameOf(key)) : undefined;
   }
 
   /** Whether the key has, or may have, a lock or an intent. */
@@ -146,7 +147,7 @@ export class SlotLocks {
 
   /** Whether a slot has, or may have, a lock or an intent. */
   isSlotLocked(place: RingPlace): boolean {
-    return this.table.in(this.slotOf(place)) !== undefined || this.#unloadedQueueOf(place) !== undefined;
+    return this.table.hasLocksIn(this.slotOf(place)) || this.#unloadedQueueOf(place) !== undefined;
   }
 
   /** Resolves to `changed` when the slot has no intent. It waits for no lock, so it cannot deadlock. */

@@ -28,7 +28,7 @@ export class CommandEffects {
       const value = tombstone ? undefined : { type, expiresAtMs, bytes: bytes.slice(valueStart, valueEnd) };
       at(key.bucket, key.position).writes.push({ key: name, value });
       if (write.isAbsence) at(key.bucket, key.position).expired.push(name);
-      changed.add(`${key.bucket}:${name}`);
+      if (lock.expired.length > 0) changed.add(`${key.bucket}:${name}`);
     }
     for (const key of lock.expired) {
       const name = keyNameOf(key);
@@ -56,6 +56,12 @@ export class CommandEffects {
   }
 
   #in(slot: SlotId): Growing<SlotChanges> {
-    return this.#slots.getOrInsert(slot, { wallMs: this.#wallMs, writes: [], expired: [], pages: [], events: [] });
+    return this.#slots.getOrInsertComputed(slot, () => ({
+      wallMs: this.#wallMs,
+      writes: [],
+      expired: [],
+      pages: [],
+      events: [],
+    }));
   }
 }

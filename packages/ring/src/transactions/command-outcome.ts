@@ -45,9 +45,7 @@ export function finishCrossSlotRequest(
   if (!request.writes || slotsByRange.size === 0 || request.demand.beyond.length === 0) return onEnd(result);
   const deadlineMs = deps.clock.monotonicMs() + DEADLINE_MS.short;
   const send = deps.messenger.createSender({ level: request.level, deadlineMs: () => deadlineMs });
-  const responses = [...slotsByRange.values()].map((slot) => send(slot, { type: 'replicate' }));
-  const ended = Promise.all(responses).then((all) =>
-    onEnd(all.every(({ type }) => type === 'ok') ? result : LEVEL_NOT_MET),
-  );
+  const steps = [...slotsByRange.values()].map((slot) => ({ slot, request: { type: 'replicate' } as const }));
+  const ended = send(steps).then((all) => onEnd(all.every(({ type }) => type === 'ok') ? result : LEVEL_NOT_MET));
   void runInBackground(deps.clock, ended);
 }

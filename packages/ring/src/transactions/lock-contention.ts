@@ -2,7 +2,6 @@
  * Finds the keys on this leader that commands across slots keep locked for much of the time. It measures time, because
  * the number of commands that saturates a key depends on the network and the disks.
  */
-import { ByteRange } from '@torc/base/byte-range';
 import { latin1Bytes } from '@torc/base/bytes';
 import { BusiestKey } from './busiest-key.ts';
 
@@ -45,7 +44,7 @@ export class LockContention {
     const { busiest, endMs } = minute;
     let count = 0;
     for (const key of keys) {
-      busiest.add(ByteRange.of(latin1Bytes(key)), Math.min(nowMs - grantedMs, MAX_COUNTED_MS));
+      busiest.add({ bytes: latin1Bytes(key), start: 0, end: key.length }, Math.min(nowMs - grantedMs, MAX_COUNTED_MS));
       if ((count += 1) === MAX_COUNTED_KEYS) break;
     }
     if (busiest.weight > CONTENDED_MS) this.#findings.set(db, { prefix: busiest.prefix, untilMs: endMs + MINUTE_MS });

@@ -134,7 +134,7 @@ export class Participant {
     requireIntentFits(this.#deps.node.advice, db, content);
     if (changesData(changes)) admitChanges(node, db, changes, needsRoom);
     records.put({ slot, partition: lock.partition, content }, records.reserveStamp());
-    lock.written = writtenKeysOf(content);
+    lock.written = writtenKeysOf(lock, content);
     if (lock.queue.isBusy) lock.queue.update('pending');
     // Restart long-running commands on these keys. They checked for intents earlier, and would miss this one.
     if (node.keyLocks.any && !node.ports.probe.planted('long-run-survives')) {
@@ -183,7 +183,7 @@ export class Participant {
     const lock = table.open({ transaction: intent.transaction, slot, partition, token: this.#deps.uniqueId() });
     const other = table.extend(lock, intent.keys);
     assert(other === undefined, 'a key has at most one intent');
-    lock.written = writtenKeysOf(intent);
+    lock.written = writtenKeysOf(lock, intent);
   }
 
   /**
@@ -207,7 +207,7 @@ export class Participant {
     const stamp = records.reserveStamp();
     this.#locks.asOwner(merge);
     if (!probe.planted('hint-leaves-write')) records.put({ ...record, content }, stamp);
-    lock.written = writtenKeysOf(content);
+    lock.written = writtenKeysOf(lock, content);
     if (!lock.queue.isInDoubt) lock.queue.update('pending');
     probe.reached('transaction: a hint cancels a write');
     return true;
@@ -228,8 +228,10 @@ export function requireIntentFits(advice: Advice, db: number, intent: Intent): n
   return sizeBytes;
 }
 
-function writtenKeysOf({ changes }: Intent): ReadonlySet<string> {
-  return new Set([...changes.writes.map(({ key }) => key), ...changes.expired]);
+/** Usually all locked keys are written. A prepared lock gains no keys, so its set can then be shared. */
+function writtenKeysOf({ keys }: SlotLock, { changes: { writes, expired } }: Intent): ReadonlySet<string> {
+  if (expired.length === 0 && writes.length === keys.size && writes.every(({ key }) => keys.has(key))) return keys;
+  return new Set([...writes.map(({ key }) => key), ...expired]);
 }
 
 function withoutChangeOf(name: string, intent: Intent): Intent {

@@ -22,7 +22,12 @@ import { ByteRange } from '@torc/base/byte-range';
 import { MIN_PROTOCOL } from '@torc/base/protocol';
 import { MIN_FORMAT_FOR_TRANSACTIONS } from '@torc/cluster/topology/topology';
 import { databaseOfSlot, type Refused, type SlotId } from '@torc/cluster/transactions/messages';
-import { type SendToSlot, Transaction, TRANSACTION_ABORTED } from '@torc/cluster/transactions/transaction';
+import {
+  type SendSteps,
+  Transaction,
+  TRANSACTION_ABORTED,
+  type TransactionPorts,
+} from '@torc/cluster/transactions/transaction';
 import type { NodeParts } from '@torc/node/node-parts';
 import { keyNameOf } from '@torc/node/store/slot-locks';
 import { sleep } from '@torc/node/time/sleep';
@@ -103,7 +108,7 @@ export class PrimaryRun {
   readonly #skipsKeyAdmission: boolean;
   readonly #pending = new Map<RoutedRequest, SlotId>();
   /** Releases the locks of all attempts, so that one limit on slices in flight applies to them together. */
-  readonly #release: SendToSlot;
+  #release: SendSteps | undefined;
   #stamp: number;
   #records: AcquiredRecords | undefined;
   /** The attempt whose connection has closed, so that its sender cannot receive the answer. */
@@ -127,7 +132,6 @@ export class PrimaryRun {
     this.#deps = deps;
     this.request = request;
     this.#command = command;
-    this.#release = deps.messenger.createSender();
     this.#skipsKeyAdmission = deps.node.ports.probe.planted('aborted-acquires-pile-up');
     const keys = this.#skipsKeyAdmission ? [] : command.keys.slice(0, MAX_ADMITTED_KEYS);
     this.#ticket = deps.admission.createTicket(
@@ -338,8 +342,8 @@ export class PrimaryRun {
     const [id, primary] = [this.#deps.uniqueId(), partitions.slotAt(db, position)];
     const info = { id, primary, stamp: this.#stamp, request: { node, boot, count } };
     this.#servedSteps = 0;
-    const send = this.#createSender(() => !transaction.isOpen);
-    const transaction: Transaction = new Transaction(info, send, this.#deps.node.ports.probe);
+    const ports = this.#createPorts(() => !transaction.isOpen);
+    const transaction: Transaction = new Transaction(info, ports);
     const deps: AcquiredRecordsDeps = {
       node: this.#deps.node,
       partitions,
@@ -351,8 +355,8 @@ export class PrimaryRun {
     return (this.#records = new AcquiredRecords(deps, transaction, hasScripts));
   }
 
-  #createSender(isCancelled: () => boolean): SendToSlot {
-    const { messenger } = this.#deps;
+  #createPorts(isCancelled: () => boolean): TransactionPorts {
+    const { messenger, node } = this.#deps;
     const contacted = new Set<SlotId>();
     const send = messenger.createSender({
       deadlineMs: () => this.#deadlineMs(),
@@ -363,11 +367,16 @@ export class PrimaryRun {
       onSent: (slot) => void contacted.add(slot),
       onProgress: (stepCount) => this.#onProgress(stepCount),
     });
-    return (slot, step) => {
-      if (step.type === 'resolve')
-        return contacted.has(slot) ? this.#release(slot, step) : Promise.resolve({ type: 'ok' });
-      if (this.#isBehindHints(slot)) this.#end('behind');
-      return send(slot, step);
+    return {
+      probe: node.ports.probe,
+      send: (steps, onResponse) => {
+        if (steps.some(({ slot }) => this.#isBehindHints(slot))) this.#end('behind');
+        return send(steps, onResponse);
+      },
+      release: (slots, request) => {
+        const steps = slots.filter((slot) => contacted.has(slot)).map((slot) => ({ slot, request }));
+        if (steps.length > 0) void (this.#release ??= messenger.createSender())(steps);
+      },
     };
   }
 

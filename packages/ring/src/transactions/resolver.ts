@@ -49,14 +49,14 @@ export class Resolver {
     const { participants, transaction } = record.content as CommitRecord;
     const { id } = transaction;
     const isCommitted = async (): Promise<boolean> => {
-      const response = await send(record.slot, { type: 'status', id });
-      return response.type === 'status' && response.state === 'committed';
+      const [response] = await send([{ slot: record.slot, request: { type: 'status', id } }]);
+      return response?.type === 'status' && response.state === 'committed';
     };
     if (!node.ports.probe.planted('resolve-before-commit') && !(await this.#repeat(record, isCommitted))) return false;
     const resolve = { type: 'resolve', id, isCommitted: true } as const;
     let unresolved = participants;
     const isResolved = async (): Promise<boolean> => {
-      const responses = await Promise.all(unresolved.map((slot) => send(slot, resolve)));
+      const responses = await send(unresolved.map((slot) => ({ slot, request: resolve })));
       unresolved = unresolved.filter((_, at) => responses[at]?.type !== 'ok');
       return unresolved.length === 0;
     };
@@ -75,13 +75,13 @@ export class Resolver {
     for (const held of table.transactions) {
       const { locks, silentMs, transaction } = held;
       // Counted in checks, so that a stall of this node does not count.
-      const isUrgent = silentMs === 0 || silentMs >= ASK_AFTER_MS || [...locks].some(mayDelayOthers);
+      const isUrgent = silentMs === 0 || silentMs >= ASK_AFTER_MS || locks.values().some(mayDelayOthers);
       held.silentMs += isUrgent ? CHECK_INTERVAL_MS : CHECK_INTERVAL_MS / UNAWAITED_SLOWDOWN;
-      if (ports.probe.planted('nobody-asks') && [...locks].some(({ written }) => written !== undefined)) continue;
+      if (ports.probe.planted('nobody-asks') && locks.values().some(({ written }) => written !== undefined)) continue;
       if (silentMs >= ASK_AFTER_MS && !this.#asked.has(transaction.id))
         void runInBackground(ports.clock, this.#ask(held));
       if (silentMs < SILENT_AFTER_MS) continue;
-      for (const lock of locks) {
+      for (const lock of locks.values()) {
         if (lock.queue.isInDoubt) continue;
         if (lock.written === undefined) table.end(lock);
         else lock.queue.update('in-doubt');
@@ -102,20 +102,20 @@ export class Resolver {
 
   async #ask(held: TransactionLocks): Promise<void> {
     const { id, primary } = held.transaction;
-    const send = this.#deps.messenger.createSender();
+    const { messenger } = this.#deps;
     this.#asked.add(id);
-    const response = await send(primary, { type: 'status', id });
+    const response = await messenger.send(primary, { type: 'status', id });
     if (response.type === 'status' && (response.state === 'running' || response.state === 'busy')) {
       // `check` compares `silentMs` before it increments it, so a reset to 0 would delay the next request by one check.
       held.silentMs = CHECK_INTERVAL_MS;
-      for (const lock of held.locks) {
+      for (const lock of held.locks.values()) {
         if (response.state === 'busy' && lock.written === undefined) lock.queue.update('busy');
         else if (lock.queue.isInDoubt) lock.queue.update('pending');
       }
     } else if (response.type === 'status') {
       this.#deps.node.ports.probe.reached(`transaction: ${response.state} by status`);
       const resolve = { type: 'resolve', id, isCommitted: response.state === 'committed' } as const;
-      await Promise.all([...held.locks].map(({ slot }) => send(slot, resolve)));
+      await messenger.createSender()([...held.locks.keys()].map((slot) => ({ slot, request: resolve })));
     }
     this.#asked.delete(id);
   }

@@ -1,5 +1,6 @@
 /** Checks and applies the changes of a command across slots in one slot, on that slot's leader. */
-import { latin1Bytes } from '@torc/base/bytes';
+import { latin1Bytes, writeLatin1 } from '@torc/base/bytes';
+import { ringPositionOf } from '@torc/base/position';
 import { STRING, visibleTypeOf } from '@torc/base/record/value-type';
 import type { SlotChanges } from '@torc/cluster/transactions/messages';
 import { EngineKey } from '@torc/storage/key';
@@ -9,8 +10,15 @@ import type { WriteSet } from '@torc/node/store/write-set';
 
 type LocalParts = Pick<NodeParts, 'broker' | 'clock' | 'engine' | 'evictor' | 'expirer' | 'recordStore'>;
 
+const shortName = new Uint8Array(256);
+
 export function engineKeyOf(db: number, name: string): EngineKey {
   return new EngineKey().pointAt(db, latin1Bytes(name), 0, name.length);
+}
+
+export function positionOfName(name: string): number {
+  const bytes = name.length <= shortName.length ? shortName : new Uint8Array(name.length);
+  return ringPositionOf(bytes, 0, writeLatin1(bytes, 0, name));
 }
 
 export function changesData({ writes, expired, pages }: SlotChanges): boolean {
@@ -20,10 +28,11 @@ export function changesData({ writes, expired, pages }: SlotChanges): boolean {
 /** Makes every check that can reject the changes. Throws a `Refusal`. */
 export function admitChanges(node: LocalParts, db: number, changes: SlotChanges, needsRoom: boolean): void {
   const { engine, evictor } = node;
-  const values = changes.writes.flatMap(({ value }) => value ?? []);
+  const { writes } = changes;
   // Like a deletion, the removal of elements is admitted on a full disk.
-  if (values.some(({ type }) => needsRoom || visibleTypeOf(type) === STRING)) engine.admit(false);
-  if (needsRoom && values.length > 0 && evictor.isActive) evictor.requireRoom(db);
+  if (writes.some(({ value }) => value !== undefined && (needsRoom || visibleTypeOf(value.type) === STRING)))
+    engine.admit(false);
+  if (needsRoom && evictor.isActive && writes.some(({ value }) => value !== undefined)) evictor.requireRoom(db);
   node.recordStore.slotLocks.asOwner(() => buffer(node, db, changes));
 }
 
@@ -73,10 +82,10 @@ function buffer({ recordStore }: LocalParts, db: number, { writes, expired, page
       if (content === undefined) writeSet.freePage(db, collection, number, storedBytes);
       else writeSet.putPage(db, collection, number, content, storedBytes);
     }
-    const missing = new Set(expired);
+    const missing = expired.length === 0 ? undefined : new Set(expired);
     for (const { key, value } of writes) {
       if (value !== undefined) next.value(value.bytes, 0, value.bytes.length, value.expiresAtMs).typed(value.type);
-      else if (missing.has(key)) next.absence(recordStore.stampOf(engineKeyOf(db, key)));
+      else if (missing?.has(key) === true) next.absence(recordStore.stampOf(engineKeyOf(db, key)));
       else next.deletion();
       // The primary has checked the size of the value.
       writeSet.write(engineKeyOf(db, key), next.fromStored(next.valueEnd));

@@ -8,14 +8,15 @@
  */
 import type { Level } from '@torc/base/consistency-level';
 import {
+  type AddressedRequest,
   databaseOfSlot,
   firstPositionOfSlot,
   type SlotId,
   type TransactionRequest,
   type TransactionResponse,
 } from '@torc/cluster/transactions/messages';
-import type { SendToSlot } from '@torc/cluster/transactions/transaction';
-import { runInBackground } from '@torc/storage/background-errors';
+import type { SendSteps } from '@torc/cluster/transactions/transaction';
+import { handleBackgroundError, runInBackground } from '@torc/storage/background-errors';
 import type { NodeParts } from '@torc/node/node-parts';
 import { sleep } from '@torc/node/time/sleep';
 import { tryDecode } from '../peers/receive-message.ts';
@@ -23,7 +24,6 @@ import type { Partitions } from '../replication/partitions.ts';
 import { type RequestOutcome, type RoutedRequest, RoutedRequestWithCallback } from '../request.ts';
 import type { TransactionHandlerDeps } from '../routing/transaction-handler.ts';
 import {
-  type AddressedRequest,
   BATCH_ENCODING,
   BATCH_RESPONSE_ENCODING,
   type BatchedStep,
@@ -56,16 +56,25 @@ interface SlotMessengerDeps extends Pick<TransactionHandlerDeps, 'destinationOf'
   partitions(): Partitions;
 }
 
-interface Step extends AddressedRequest {
-  readonly respond: (response: TransactionResponse) => void;
+/** The steps of one call to a sender. */
+interface Round {
+  readonly responses: TransactionResponse[];
+  unansweredCount: number;
+  readonly onResponse: Parameters<SendSteps>[1];
+  readonly resolve: (responses: TransactionResponse[]) => void;
 }
 
-type RoutedStep = Step & BatchedStep;
+interface Step extends BatchedStep {
+  /** Set each time that the step is put into a slice. */
+  rangeId: number;
+  readonly round: Round;
+  readonly index: number;
+}
 
 /** The steps of one sender for one node, or for one hash range. It exists while a slice is in progress. */
 interface Lane {
-  readonly name: string;
-  readonly destination: number | undefined;
+  /** The node's number, or the name of the range. */
+  readonly name: number | string;
   readonly unsent: Step[];
   sliceCount: number;
   hasSeveralSlices: boolean;
@@ -78,55 +87,63 @@ export class SlotMessenger {
     this.#deps = deps;
   }
 
-  createSender(options: SendOptions = {}): SendToSlot {
+  createSender(options: SendOptions = {}): SendSteps {
     const sender = new StepSender(this.#deps, options);
-    return (slot, request) => new Promise((respond) => sender.add({ slot, request, respond }));
+    return (steps, onResponse) => sender.send(steps, onResponse);
   }
 
   /** Sends a step in a request of its own. */
-  send(slot: SlotId, request: TransactionRequest, deadlineMs: number): Promise<TransactionResponse> {
-    return this.createSender({ deadlineMs: () => deadlineMs })(slot, request);
+  async send(slot: SlotId, request: TransactionRequest, deadlineMs?: number): Promise<TransactionResponse> {
+    const options = deadlineMs === undefined ? {} : { deadlineMs: () => deadlineMs };
+    const [response] = await new StepSender(this.#deps, options).send([{ slot, request }]);
+    return response as TransactionResponse;
   }
 }
 
 class StepSender {
   readonly #deps: SlotMessengerDeps;
   readonly #options: SendOptions;
-  readonly #added: Step[] = [];
-  readonly #lanes = new Map<string, Lane>();
+  #added: Step[] = [];
+  readonly #lanes = new Map<Lane['name'], Lane>();
 
   constructor(deps: SlotMessengerDeps, options: SendOptions) {
     this.#deps = deps;
     this.#options = options;
   }
 
-  /** The step is routed after the current call stack has ended, also because its leader may be this node. */
-  add(step: Step): void {
-    if (this.#added.push(step) > 1) return;
-    void runInBackground(
-      this.#deps.node.ports.clock,
-      Promise.resolve().then(() => this.#enqueueAdded()),
-    );
+  /** The steps are routed after the current call stack has ended, also because their leader may be this node. */
+  send(steps: readonly AddressedRequest[], onResponse?: Round['onResponse']): Promise<TransactionResponse[]> {
+    if (steps.length === 0) return Promise.resolve([]);
+    if (this.#added.length === 0) void this.#enqueueAddedSoon();
+    return new Promise((resolve) => {
+      const responses = steps.map((): TransactionResponse => NO_ANSWER);
+      const round = { responses, unansweredCount: steps.length, onResponse, resolve };
+      steps.forEach(({ slot, request }, index) => this.#added.push({ rangeId: 0, slot, request, round, index }));
+    });
   }
 
-  #enqueueAdded(): void {
-    for (const [destination, steps] of Map.groupBy(this.#added.splice(0), ({ slot }) => this.#destinationOf(slot))) {
-      if (destination === undefined) this.#enqueueByRange(steps);
-      else this.#enqueue(`node ${destination}`, steps, destination);
+  async #enqueueAddedSoon(): Promise<void> {
+    await Promise.resolve();
+    const steps = this.#added;
+    this.#added = [];
+    try {
+      this.#enqueue(steps, (slot) => this.#destinationOf(slot) ?? this.#rangeNameOf(slot));
+    } catch (error) {
+      handleBackgroundError(this.#deps.node.ports.clock, error);
     }
   }
 
-  #enqueueByRange(steps: readonly Step[]): void {
-    for (const [id, inRange] of Map.groupBy(steps, ({ slot }) => this.#rangeIdOf(slot)))
-      this.#enqueue(`range ${id}`, inRange);
-  }
-
-  #enqueue(name: string, steps: readonly Step[], destination?: number): void {
-    const lane = this.#lanes.get(name) ?? { name, destination, unsent: [], sliceCount: 0, hasSeveralSlices: false };
-    this.#lanes.set(name, lane);
-    for (const step of steps) lane.unsent.push(step);
-    while (lane.unsent.length > 0 && lane.sliceCount < MAX_SLICES_PER_LEADER) {
-      void runInBackground(this.#deps.node.ports.clock, this.#sendSlices(lane));
+  #enqueue(steps: readonly Step[], laneOf: (slot: SlotId) => Lane['name']): void {
+    const lanes = new Set<Lane>();
+    for (const step of steps) {
+      const lane = this.#lanes.getOrInsertComputed(laneOf(step.slot), createLane);
+      lane.unsent.push(step);
+      lanes.add(lane);
+    }
+    for (const lane of lanes) {
+      while (lane.unsent.length > 0 && lane.sliceCount < MAX_SLICES_PER_LEADER) {
+        void runInBackground(this.#deps.node.ports.clock, this.#sendSlices(lane));
+      }
     }
   }
 
@@ -144,7 +161,7 @@ class StepSender {
       // Yield, because this node answers its own requests within the turn, and a response may abort the transaction.
       await sleep(clock, 0);
       if (returned.length > 0) probe.reached('transaction: steps returned');
-      this.#enqueueByRange(returned);
+      this.#enqueue(returned, (slot) => this.#rangeNameOf(slot));
     }
     respondToAll(unsent.splice(0), { type: 'lock-ended' });
     lane.sliceCount -= 1;
@@ -152,22 +169,25 @@ class StepSender {
   }
 
   /** Adds the hash range of each step, and fails the steps whose database does not exist. */
-  #route(steps: readonly Step[]): RoutedStep[] {
-    const routed: RoutedStep[] = [];
-    for (const { slot, request, respond } of steps) {
-      const rangeId = this.#rangeIdOf(slot);
-      if (rangeId === undefined) respond(NO_ANSWER);
-      else routed.push({ rangeId, slot, request, respond });
+  #route(steps: readonly Step[]): Step[] {
+    const routed: Step[] = [];
+    for (const step of steps) {
+      const rangeId = this.#rangeIdOf(step.slot);
+      if (rangeId === undefined) respond(step, NO_ANSWER);
+      else {
+        step.rangeId = rangeId;
+        routed.push(step);
+      }
     }
     return routed;
   }
 
   /** Resolves to the steps that must be routed again. */
-  #request(lane: Lane, steps: readonly RoutedStep[]): Promise<readonly Step[]> {
+  #request(lane: Lane, steps: readonly Step[]): Promise<readonly Step[]> {
     const options = this.#options;
     const { level = 'quorum', pending } = options;
     const deadlineMs = options.deadlineMs?.() ?? this.#deps.node.ports.clock.monotonicMs() + DEADLINE_MS.short;
-    const first = steps[0] as RoutedStep;
+    const first = steps[0] as Step;
     const writes = steps.some(({ request }) => request.type === 'prepare' || request.type === 'replicate');
     const body = steps.length === 1 ? REQUEST_ENCODING.encode(first) : BATCH_ENCODING.encode(steps);
     for (const { slot } of steps) options.onSent?.(slot);
@@ -187,8 +207,8 @@ class StepSender {
     });
   }
 
-  #onFailure(steps: readonly RoutedStep[], outcome: RequestOutcome): readonly Step[] {
-    const { rangeId, slot } = steps[0] as RoutedStep;
+  #onFailure(steps: readonly Step[], outcome: RequestOutcome): readonly Step[] {
+    const { rangeId, slot } = steps[0] as Step;
     if (this.#rangeIdOf(slot) !== rangeId) return steps;
     respondToAll(steps, outcome.outcome === 'rejected' ? refused(outcome.code, outcome.text) : NO_ANSWER);
     return [];
@@ -205,9 +225,10 @@ class StepSender {
     }
     const returned: Step[] = [];
     let servedCount = 0;
-    for (const [at, step] of steps.entries()) {
+    for (let at = 0; at < steps.length; at += 1) {
+      const step = steps[at] as Step;
       const response = decoded.responses[at];
-      if (response !== undefined) step.respond(response);
+      if (response !== undefined) respond(step, response);
       else (decoded.isFull ? lane.unsent : returned).push(step);
       if (response?.type === 'ok' || response?.type === 'granted') servedCount += 1;
     }
@@ -222,14 +243,23 @@ class StepSender {
     return partition === undefined ? undefined : this.#deps.destinationOf(partition);
   }
 
+  #rangeNameOf(slot: SlotId): string {
+    return `range ${this.#rangeIdOf(slot)}`;
+  }
+
   /** It changes with the database's layout. */
   #rangeIdOf(slot: SlotId): number | undefined {
     return this.#deps.partitions().storedRangeIdAt(databaseOfSlot(slot), firstPositionOfSlot(slot));
   }
 }
 
+function createLane(name: Lane['name']): Lane {
+  return { name, unsent: [], sliceCount: 0, hasSeveralSlices: false };
+}
+
 /** A step that exceeds the size of a slice is sent alone. */
 function takeSlice(steps: Step[], maxSteps: number): Step[] {
+  if (steps.length === 1) return steps.splice(0);
   let sizeBytes = 0;
   const excessAt = steps.findIndex(
     (step, at) => at === maxSteps || (sizeBytes += REQUEST_ENCODING.sizeOf(step)) > MAX_SLICE_BYTES,
@@ -238,5 +268,12 @@ function takeSlice(steps: Step[], maxSteps: number): Step[] {
 }
 
 function respondToAll(steps: readonly Step[], response: TransactionResponse): void {
-  for (const { respond } of steps) respond(response);
+  for (const step of steps) respond(step, response);
+}
+
+function respond({ slot, round, index }: Step, response: TransactionResponse): void {
+  round.responses[index] = response;
+  round.onResponse?.(slot, response);
+  round.unansweredCount -= 1;
+  if (round.unansweredCount === 0) round.resolve(round.responses);
 }

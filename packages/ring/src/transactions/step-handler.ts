@@ -5,11 +5,10 @@
  * either mistake would lose a write for good. So such answers wait for a majority, and never rely on a lease.
  */
 import { ByteRange } from '@torc/base/byte-range';
-import { latin1Bytes } from '@torc/base/bytes';
-import { ringPositionOf } from '@torc/base/position';
 import { readNeedsLeadershipConfirmation } from '@torc/cluster/quorum/requirements';
 import {
   type Acquire,
+  type AddressedRequest,
   databaseOfSlot,
   firstPositionOfSlot,
   type SlotId,
@@ -25,10 +24,11 @@ import { tryDecode } from '../peers/receive-message.ts';
 import type { Partitions } from '../replication/partitions.ts';
 import type { ForwardedRequest } from '../routing/forwarded-request.ts';
 import type { ReplyCondition, TransactionExecutor } from '../routing/transaction-handler.ts';
-import { type AddressedRequest, BATCH_ENCODING, REQUEST_ENCODING, RESPONSE_ENCODING } from './codec.ts';
+import { BATCH_ENCODING, REQUEST_ENCODING, RESPONSE_ENCODING } from './codec.ts';
 import { keysToLoad } from './grant.ts';
 import type { Participant } from './participant.ts';
 import { refusalOf, refused } from './refusal.ts';
+import { positionOfName } from './slot-changes.ts';
 import { type StepAnswer, StepBatch, type StepResult } from './step-batch.ts';
 import type { StoredRecords } from './stored-records.ts';
 
@@ -108,9 +108,10 @@ export class StepHandler {
     // A switch waits for the commands whose primary is in its partitions. Those from other databases must wait for it.
     const primaryPartition = partitions.at(databaseOfSlot(transaction.primary), 0) ?? partition;
     if (partitions.isSwitching(partition) && !partitions.isSwitching(primaryPartition)) return false;
-    const positions = keys.map((name) => ringPositionOf(latin1Bytes(name), 0, name.length));
-    if (page !== undefined) positions.push(page.collection.position);
-    return partitions.admits(partition, db) && positions.every((position) => partitions.slotAt(db, position) === slot);
+    if (page !== undefined && partitions.slotAt(db, page.collection.position) !== slot) return false;
+    return (
+      partitions.admits(partition, db) && keys.every((name) => partitions.slotAt(db, positionOfName(name)) === slot)
+    );
   }
 
   #dispatch(forwarded: ForwardedRequest, slot: SlotId, request: Exclude<TransactionRequest, Acquire>): StepResult {

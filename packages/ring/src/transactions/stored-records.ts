@@ -6,7 +6,7 @@
  * does not cross a tombstone for every past transaction.
  */
 import { readU32BigEndian, writeU32BigEndian } from '@torc/base/bytes';
-import { decodeRecord, encodeRecord } from '@torc/base/record/codec';
+import { decodeRecord, encodedRecordBytes, encodeRecordInto } from '@torc/base/record/codec';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import type { Sibling } from '@torc/base/record/record';
 import {
@@ -42,16 +42,25 @@ export interface StoredRecord {
 }
 
 const NO_WRITES = { logBytes: 0, highest: 0 };
+const KEY_BYTES = 8;
+const BUFFER_BYTES = 4096;
 
 export class StoredRecords {
   readonly #node: LocalParts;
   readonly #overwriter: LocalRecordOverwriter;
-  /** A transaction has at most one record in a slot, so each slot's records are indexed by transaction id. */
-  readonly #slots = new Map<SlotId, Map<string, StoredRecord>>();
+  readonly #deleter: LocalRecordOverwriter;
+  /** A transaction has at most one record in a slot. The arrays are replaced, so that `all` allows removals. */
+  readonly #slots = new Map<SlotId, readonly StoredRecord[]>();
+  readonly #key = new EngineKey();
+  /** Small records are encoded here, because the overwriter creates a view of each new buffer. */
+  readonly #buffer = new Uint8Array(BUFFER_BYTES);
 
   constructor(node: LocalParts) {
     this.#node = node;
     this.#overwriter = new LocalRecordOverwriter(node.engine);
+    this.#deleter = new LocalRecordOverwriter(node.engine);
+    this.#key.bytes = new Uint8Array(KEY_BYTES);
+    this.#key.end = KEY_BYTES;
   }
 
   get isEmpty(): boolean {
@@ -59,11 +68,11 @@ export class StoredRecords {
   }
 
   *all(): Generator<StoredRecord> {
-    for (const records of this.#slots.values()) yield* records.values();
+    for (const records of this.#slots.values()) yield* records;
   }
 
   find(slot: SlotId, transactionId: string): StoredRecord | undefined {
-    return this.#slots.get(slot)?.get(transactionId);
+    return this.#slots.get(slot)?.find(({ content }) => content.transaction.id === transactionId);
   }
 
   /** Returns a timestamp for `put`. Call it before the entry's first write, because it may sync the log, or throw. */
@@ -79,26 +88,29 @@ export class StoredRecords {
     const { actor } = this.#node.identity;
     const replaced = this.find(slot, content.transaction.id);
     const record = { slot, partition, content, stamp, number: replaced?.number ?? this.#freeNumberIn(slot) };
-    const bytes = encodeRecord({
+    const stored = {
       vector: [{ actor, since: stamp, upto: stamp }],
       siblings: [{ dot: { actor, stamp }, value: RECORD_ENCODING.encode(content) }],
-    });
-    this.#overwriter.put(keyOf(record), bytes, 0, bytes.length, keyCountDeltaOfWrite(replaced !== undefined, true));
+    };
+    const sizeBytes = encodedRecordBytes(stored);
+    const bytes = sizeBytes <= BUFFER_BYTES ? this.#buffer : new Uint8Array(sizeBytes);
+    encodeRecordInto(stored, bytes, 0);
+    this.#overwriter.put(this.#keyOf(record), bytes, 0, sizeBytes, keyCountDeltaOfWrite(replaced !== undefined, true));
     this.#remember(record);
     return record;
   }
 
   /** Deletes a record as part of the running entry. It cannot fail. */
   delete(record: StoredRecord): void {
-    this.#overwriter.put(keyOf(record), ABSENT_RECORD, 0, ABSENT_RECORD.length, keyCountDeltaOfWrite(true, false));
+    this.#deleter.put(this.#keyOf(record), ABSENT_RECORD, 0, ABSENT_RECORD.length, keyCountDeltaOfWrite(true, false));
     this.forget(record);
   }
 
   /** Removes a record from memory only, because this node no longer leads its slot. */
-  forget({ slot, content }: StoredRecord): void {
-    const records = this.#slots.get(slot);
-    records?.delete(content.transaction.id);
-    if (records?.size === 0) this.#slots.delete(slot);
+  forget(record: StoredRecord): void {
+    const others = this.#othersInSlot(record);
+    if (others.length === 0) this.#slots.delete(record.slot);
+    else this.#slots.set(record.slot, others);
   }
 
   /** Reads the records of a partition with these key ranges. It blocks on the disk, and loads all or nothing. */
@@ -116,11 +128,28 @@ export class StoredRecords {
   }
 
   #remember(record: StoredRecord): void {
-    this.#slots.getOrInsert(record.slot, new Map()).set(record.content.transaction.id, record);
+    this.#slots.set(record.slot, this.#slots.has(record.slot) ? [...this.#othersInSlot(record), record] : [record]);
+  }
+
+  #othersInSlot({ slot, content: { transaction } }: StoredRecord): StoredRecord[] {
+    return this.#slots.get(slot)?.filter(({ content }) => content.transaction.id !== transaction.id) ?? [];
+  }
+
+  /** The result is valid until the next call. */
+  #keyOf({ slot, number }: StoredRecord): EngineKey {
+    const key = this.#key;
+    key.bucket = transactionBucketOf(databaseOfSlot(slot));
+    key.position = firstPositionOfSlot(slot);
+    key.hash = -1;
+    writeU32BigEndian(key.bytes, 0, slot);
+    writeU32BigEndian(key.bytes, 4, number);
+    return key;
   }
 
   #freeNumberIn(slot: SlotId): number {
-    const used = new Set([...(this.#slots.get(slot)?.values() ?? [])].map(({ number }) => number));
+    const records = this.#slots.get(slot);
+    if (records === undefined) return 0;
+    const used = new Set(records.map(({ number }) => number));
     let number = 0;
     while (used.has(number)) number += 1;
     return number;
@@ -139,15 +168,4 @@ export function decodeStoredRecord(
   const [slot, number] = [readU32BigEndian(key.bytes, key.start), readU32BigEndian(key.bytes, key.start + 4)];
   const { dot, value } = decodeRecord(new Uint8Array(bytes.subarray(start, end))).siblings[0] as Sibling;
   return { slot, partition, number, stamp: dot.stamp, content: RECORD_ENCODING.decode(value) };
-}
-
-function keyOf({ slot, number }: StoredRecord): EngineKey {
-  const key = new EngineKey();
-  key.bucket = transactionBucketOf(databaseOfSlot(slot));
-  key.position = firstPositionOfSlot(slot);
-  key.bytes = new Uint8Array(8);
-  key.end = key.bytes.length;
-  writeU32BigEndian(key.bytes, 0, slot);
-  writeU32BigEndian(key.bytes, 4, number);
-  return key;
 }

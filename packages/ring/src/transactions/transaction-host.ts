@@ -75,8 +75,8 @@ export class TransactionHost implements TransactionHandler {
 
   constructor(deps: TransactionHostDeps) {
     const { bootId, destinationOf, executor, load, node, partitions, pauseOf, peers, ring, run, runner } = deps;
-    const uniqueId = (): string =>
-      requestIdText({ node: node.identity.actor, boot: bootId, count: (this.#idCount += 1) });
+    const idPrefix = `${node.identity.actor}.${bootId}.`;
+    const uniqueId = (): string => `${idPrefix}${(this.#idCount += 1)}`;
     const records = new StoredRecords(node);
     const messenger = new SlotMessenger({ node, partitions, destinationOf, run });
     const open = new Map<string, Transaction>();
