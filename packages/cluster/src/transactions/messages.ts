@@ -119,6 +119,24 @@ export interface Prepare {
   readonly needsRoom: boolean;
 }
 
+/** Returns keys without locking them. They may be in any slots of one database in the addressed slot's partition. */
+export interface Read extends Pick<Wanted, 'keys' | 'valueBytes'> {
+  readonly type: 'read';
+}
+
+export interface KeyVersion extends Pick<AcquiredKey, 'key' | 'stamp'> {
+  /** The tombstone of an expired value has the stamp of that value. */
+  readonly hasValue: boolean;
+}
+
+/** Succeeds if the keys of a `read` are unchanged, and no intent writes them. */
+export interface Verify {
+  readonly type: 'verify';
+  /** The token of the `read`, which names the leader's term. */
+  readonly token: string;
+  readonly versions: readonly KeyVersion[];
+}
+
 /** The steps of a joint snapshot for a backup. They apply to the slot's whole partition, and `id` names the attempt. */
 export interface PauseForBackup {
   readonly type: 'pause';
@@ -136,6 +154,8 @@ export interface TakeSnapshot {
 export type TransactionRequest =
   | Acquire
   | Prepare
+  | Read
+  | Verify
   | PauseForBackup
   | TakeSnapshot
   | { readonly type: 'cancel-backup'; readonly id: string }
@@ -168,6 +188,7 @@ export type TransactionResponse =
   | Granted
   | Refused
   | { readonly type: 'ok' }
+  /** Also the response to a `read` or `verify` that has met a conflict. */
   | { readonly type: 'lock-ended' }
   | { readonly type: 'paused'; readonly token: string }
   | { readonly type: 'snapshot'; readonly node: number; readonly id: string }

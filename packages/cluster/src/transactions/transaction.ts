@@ -6,6 +6,8 @@
  * 2. It aborts at the first response that is not a success. No abort is recorded.
  * 3. If it writes anywhere, every slot is prepared, even one that it only read. Reads pass locks, so after an early
  *    release a client could write the key that was read, and then still see the old value of a written one.
+ * 4. A transaction without locks reads in one round, and writes nothing. It verifies the versions only after all reads
+ *    have returned, so they were all current at one moment.
  */
 import { assert } from '@torc/base/assert';
 import type { TestInstrumentationProbe } from '@torc/base/ports/probe';
@@ -18,6 +20,7 @@ import type {
   TransactionInfo,
   TransactionRequest,
   TransactionResponse,
+  Verify,
   Wanted,
 } from './messages.ts';
 
@@ -42,6 +45,9 @@ export const TRANSACTION_ABORTED: Error = new Error('the transaction has aborted
 
 export class Transaction {
   readonly info: TransactionInfo;
+  readonly takesLocks: boolean;
+  /** Whether it has sent its reads without locks. */
+  hasRead = false;
   isOpen = true;
   /** The failure that ends the command. If an aborted transaction has none, the command may try again. */
   refusal: Refused | undefined;
@@ -52,10 +58,12 @@ export class Transaction {
   readonly #ports: TransactionPorts;
   /** The lock token of each slot in which a lock was requested, or `undefined` until that lock is granted. */
   readonly #tokens = new Map<SlotId, string | undefined>();
+  #verifications: readonly AddressedRequest[] = [];
   #isPrepared = false;
 
-  constructor(info: TransactionInfo, ports: TransactionPorts) {
+  constructor(info: TransactionInfo, ports: TransactionPorts, { takesLocks }: { readonly takesLocks: boolean }) {
     this.info = info;
+    this.takesLocks = takesLocks;
     this.#ports = ports;
   }
 
@@ -76,6 +84,7 @@ export class Transaction {
 
   /** Locks keys, and resolves to the records of each slot, in order. */
   acquire(wanted: ReadonlyMap<SlotId, Wanted>): Promise<Granted[]> {
+    assert(this.takesLocks, 'a transaction either locks its keys or verifies them');
     const steps: AddressedRequest[] = [];
     for (const [slot, one] of wanted) {
       const token = this.#tokens.getOrInsert(slot, undefined);
@@ -100,10 +109,24 @@ export class Transaction {
     return this.#sendAll(steps) as Promise<Granted[]>;
   }
 
-  /** Ends a transaction that wrote nothing. If this resolves, all its locks were held at one moment. */
+  /** Like `acquire`, without locks. A second call aborts the transaction. */
+  async read(wanted: ReadonlyMap<SlotId, Wanted>): Promise<Granted[]> {
+    assert(!this.takesLocks, 'a transaction either locks its keys or verifies them');
+    if (this.hasRead) this.abort();
+    this.hasRead = true;
+    const steps: AddressedRequest[] = [];
+    for (const [slot, { keys, valueBytes }] of wanted)
+      steps.push({ slot, request: { type: 'read', keys, valueBytes } });
+    const grants = (await this.#sendAll(steps)) as Granted[];
+    this.#verifications = steps.map(({ slot }, at) => ({ slot, request: verificationOf(grants[at] as Granted) }));
+    return grants;
+  }
+
+  /** Ends a transaction that wrote nothing. If this resolves, all its records were current at one moment. */
   async validate(): Promise<void> {
     if (this.#ports.probe.planted('read-only-unchecked')) return this.abort();
-    await this.#sendAll([...this.#tokens.keys()].map((slot) => ({ slot, request: this.#validation(slot) })));
+    const validations = [...this.#tokens.keys()].map((slot) => ({ slot, request: this.#validation(slot) }));
+    await this.#sendAll(this.takesLocks ? validations : this.#verifications);
     this.isOpen = false;
   }
 
@@ -153,6 +176,11 @@ export class Transaction {
   }
 
   #onResponse(slot: SlotId, response: TransactionResponse): void {
+    if (!this.takesLocks) {
+      // Not even a refusal ends the command. If its cause lasts, the attempt with locks meets it too.
+      if (response.type !== 'granted' && response.type !== 'ok') this.abort();
+      return;
+    }
     if (response.type === 'refused') this.refusal ??= response;
     if (response.type === 'busy') this.hasMetBusyScript = true;
     if (response.type !== 'granted' && response.type !== 'ok') this.abort();
@@ -160,4 +188,9 @@ export class Transaction {
     else if (!this.isOpen) this.#release([slot]);
     else if (response.type === 'granted') this.#tokens.set(slot, response.token);
   }
+}
+
+function verificationOf({ token, keys }: Granted): Verify {
+  const versions = keys.map(({ key, stamp, value }) => ({ key, stamp, hasValue: value !== undefined }));
+  return { type: 'verify', token, versions };
 }

@@ -43,9 +43,12 @@ export class CrossSlotCall implements CrossSlotCommand {
   readonly keys: readonly EngineKey[];
   readonly watchedKey: EngineKey | undefined;
   readonly hasScripts: boolean;
+  readonly isSimpleRead: boolean;
   isLong = false;
   readonly #call: Call;
   readonly #command: Command;
+  /** The command, or those of its transaction. */
+  readonly #commands: readonly Command[];
   readonly #transaction: Transaction<Command> | undefined;
   readonly #encodeResult: () => Uint8Array;
   readonly #scriptCalls = new ScriptCallCounter();
@@ -70,6 +73,8 @@ export class CrossSlotCall implements CrossSlotCommand {
     const watched = this.#transaction?.watched[0]?.key;
     this.watchedKey = watched?.position === this.position ? watched : undefined;
     this.hasScripts = scriptContext !== undefined;
+    this.#commands = this.#transaction?.queue.map((queued) => queued.command) ?? [command];
+    this.isSimpleRead = watched === undefined && !this.hasScripts && this.#commands.every(readsOnlyRecords);
   }
 
   get isBusy(): boolean {
@@ -78,7 +83,7 @@ export class CrossSlotCall implements CrossSlotCommand {
 
   async run(records: AcquiredRecords, isContended: boolean): Promise<CrossSlotResult> {
     const call = this.#call;
-    const commands = this.#transaction?.queue.map(({ command }) => command) ?? [this.#command];
+    const commands = this.#commands;
     call.origin.crossSlot = records;
     call.origin.scriptCalls = this.#scriptCalls;
     records.needsRoom = commands.some(({ needsRoom }) => needsRoom);
@@ -204,6 +209,10 @@ export class CrossSlotCall implements CrossSlotCommand {
     run.call.session.outbox.copyTo(call.session.outbox, true);
     return new CommandEffects(records, run.lock, call.session.outbox.events);
   }
+}
+
+function readsOnlyRecords({ writes, opensCollections }: Command): boolean {
+  return !writes && opensCollections !== true;
 }
 
 function waitForRecords(records: AcquiredRecords): Wait<Step> {

@@ -6,6 +6,7 @@
  *    only a run that had all its records can end.
  * 2. Keys that only a trial has requested (*guesses*), and pages that were read ahead, do not count towards the
  *    command's limits. They are no longer requested once the total including them has reached a limit.
+ * 3. A transaction without locks gets only one fetch, in which the keys of a partition share a step.
  */
 import type { ByteRange } from '@torc/base/byte-range';
 import { latin1Bytes } from '@torc/base/bytes';
@@ -20,7 +21,7 @@ import {
 import type { Transaction } from '@torc/cluster/transactions/transaction';
 import { readCollectionId } from '@torc/collections/pages/head';
 import type { CollectionId } from '@torc/collections/pages/page-store';
-import type { EngineKey } from '@torc/storage/key';
+import { type EngineKey, FIRST_RESERVED_BUCKET_NUMBER } from '@torc/storage/key';
 import { RECORDS_MISSING } from '@torc/node/scheduling/restart';
 import type { NodeParts } from '@torc/node/node-parts';
 import { MAX_VALUE_BYTES } from '@torc/node/limits';
@@ -114,6 +115,8 @@ export class AcquiredRecords implements WriteSetSource {
   /** The keys that the command has written in any of its runs, by `qualifiedName`. */
   readonly #written = new Set<string>();
   readonly #missing = new Map<SlotId, Missing>();
+  /** The slot to which each partition's keys are addressed without locks, by database and partition. */
+  readonly #firstSlots = new Map<number, SlotId>();
   readonly #postponed: EngineKey[] = [];
   readonly #missingPages = new Set<AcquiredPages>();
   readonly #readAhead = new CollectionReadAhead();
@@ -130,7 +133,7 @@ export class AcquiredRecords implements WriteSetSource {
     this.db = databaseOfSlot(transaction.info.primary);
     this.#isForScript = isForScript;
     // The primary is locked even if the command has no key there, because its token shows that the term has lasted.
-    this.#missingIn(transaction.info.primary);
+    if (transaction.takesLocks) this.#missingIn(transaction.info.primary);
   }
 
   slotAt(db: number, position: number): SlotId {
@@ -161,7 +164,7 @@ export class AcquiredRecords implements WriteSetSource {
     }
     this.#node.recordStore.requireSizes(name.length, 0);
     this.keyMisses += 1;
-    const slot = this.slotAt(key.bucket, key.position);
+    const slot = this.#addressOf(key);
     if (this.#missing.get(slot)?.keys.has(name) === true) return false;
     if (this.isTrial && !this.#allowsGuess(key, slot, name)) return false;
     this.#keyCount += 1;
@@ -170,6 +173,14 @@ export class AcquiredRecords implements WriteSetSource {
     this.#missingIn(slot).keys.add(name);
     this.missingCount += 1;
     return false;
+  }
+
+  #addressOf({ bucket, position }: EngineKey): SlotId {
+    const slot = this.slotAt(bucket, position);
+    const partition = this.transaction.takesLocks ? undefined : this.#deps.partitions.at(bucket, position);
+    return partition === undefined
+      ? slot
+      : this.#firstSlots.getOrInsert(partition * FIRST_RESERVED_BUCKET_NUMBER + bucket, slot);
   }
 
   /**
@@ -209,7 +220,8 @@ export class AcquiredRecords implements WriteSetSource {
 
   /** Acquires the missing keys and pages. Throws `TRANSACTION_ABORTED`, a `Refusal` or a `DamageError`. */
   async fetch(): Promise<void> {
-    this.transaction.requireOpen();
+    const { transaction } = this;
+    transaction.requireOpen();
     if (this.fetchCount > 0) for (const key of this.#postponed.splice(0)) this.request(key);
     if (this.#missing.size + this.#missingPages.size === 0) return;
     this.#isAcquiringGuesses = this.isTrial && this.#guesses.size > 0;
@@ -222,10 +234,10 @@ export class AcquiredRecords implements WriteSetSource {
     const pageFetch = new PageFetch(collections, ({ db, id }) => this.slotAt(db, id.position));
     for (let wanted = this.#nextRound(pageFetch); wanted.size > 0; wanted = this.#nextRound(pageFetch)) {
       const slots = [...wanted.keys()];
-      for (const [slot, { keys }] of wanted) this.#deps.admitKeys(slot, keys);
+      if (transaction.takesLocks) for (const [slot, { keys }] of wanted) this.#deps.admitKeys(slot, keys);
       this.#deps.reserve([...wanted.values()].reduce((sum, one) => sum + maxResponseBytes(one), this.sizeBytes));
       this.warnOfStall();
-      const grants = await this.transaction.acquire(wanted);
+      const grants = await (transaction.takesLocks ? transaction.acquire(wanted) : transaction.read(wanted));
       this.warnOfStall();
       for (const [at, granted] of grants.entries()) this.#add(slots[at] as SlotId, granted);
       this.#deps.reserve(this.sizeBytes);

@@ -22,6 +22,7 @@ import type {
   CommitRecord,
   Intent,
   KeyspaceEvent,
+  KeyVersion,
   KeyWrite,
   Page,
   PageAddress,
@@ -56,6 +57,8 @@ const REQUEST_TYPES = [
   'pause',
   'snapshot',
   'cancel-backup',
+  'read',
+  'verify',
 ] as const;
 const RESPONSE_TYPES = ['granted', 'refused', 'ok', 'lock-ended', 'status', 'busy', 'paused', 'snapshot'] as const;
 const STATES = ['running', 'committed', 'aborted', 'busy'] as const;
@@ -224,6 +227,12 @@ function writeRequest(sink: FieldSink, request: TransactionRequest): void {
     case 'pause':
       sink.name(request.id);
       return sink.name(request.share);
+    case 'read':
+      writeNames(sink, request.keys);
+      return sink.u32(request.valueBytes);
+    case 'verify':
+      sink.name(request.token);
+      return writeVersions(sink, request.versions);
     case 'replicate':
   }
 }
@@ -245,6 +254,10 @@ function readRequest(reader: FieldReader): TransactionRequest {
       return { type, id: reader.id() };
     case 'pause':
       return { type, id: reader.id(), share: reader.name() };
+    case 'read':
+      return { type, keys: reader.list(readName), valueBytes: reader.u32() };
+    case 'verify':
+      return { type, token: reader.name(), versions: reader.list(readVersion) };
     case 'replicate':
       return { type };
   }
@@ -282,6 +295,19 @@ function readAcquire(reader: FieldReader): Acquire {
     page: reader.flag() ? readAddress(reader) : undefined,
     collectionBytes: reader.u32(),
   };
+}
+
+function writeVersions(sink: FieldSink, versions: readonly KeyVersion[]): void {
+  sink.u32(versions.length);
+  for (const { key, stamp, hasValue } of versions) {
+    sink.name(key);
+    sink.u53(stamp);
+    sink.flag(hasValue);
+  }
+}
+
+function readVersion(reader: FieldReader): KeyVersion {
+  return { key: reader.name(), stamp: reader.u53(), hasValue: reader.flag() };
 }
 
 function writeResponse(sink: FieldSink, response: TransactionResponse): void {

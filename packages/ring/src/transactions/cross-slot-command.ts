@@ -26,6 +26,8 @@ export interface CrossSlotCommand {
   /** The first key that an EXEC watches. It is in the primary slot. */
   readonly watchedKey: EngineKey | undefined;
   readonly hasScripts: boolean;
+  /** Whether it only reads, watches nothing, and will probably need no more than the records of `keys`. */
+  readonly isSimpleRead: boolean;
   /** Whether it has turned out to need a long run. */
   readonly isLong: boolean;
   /** Whether its script has run so long that other commands no longer wait for it. */

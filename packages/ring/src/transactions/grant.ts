@@ -8,7 +8,16 @@ import {
   winningSiblingValueOffset,
 } from '@torc/base/record/encoded-record';
 import { LIST, SORTED_SET, STREAM } from '@torc/base/record/value-type';
-import type { AcquiredKey, Page, PageAddress, Value, Wanted } from '@torc/cluster/transactions/messages';
+import type {
+  Acquire,
+  AcquiredKey,
+  KeyVersion,
+  Page,
+  PageAddress,
+  Read,
+  Value,
+  Wanted,
+} from '@torc/cluster/transactions/messages';
 import type { Collection } from '@torc/collections/collection';
 import { pagesAtEnds } from '@torc/collections/page-references';
 import { readCollectionId } from '@torc/collections/pages/head';
@@ -16,7 +25,6 @@ import { EngineKey } from '@torc/storage/key';
 import { RecordView } from '@torc/storage/read/record-view';
 import type { NodeParts } from '@torc/node/node-parts';
 import { PageKey } from '@torc/node/store/collections/page-key';
-import { keyNameOf } from '@torc/node/store/slot-locks';
 import { KeyReadResultView } from '@torc/node/store/views';
 import { engineKeyOf } from './slot-changes.ts';
 
@@ -34,19 +42,33 @@ export const PAGE_ADDRESS_BYTES = 32;
 const view = new RecordView();
 
 /** The records to load from disk together, once a read for this request has missed the caches. */
-export function keysToLoad(db: number, { keys, optionalPages = [] }: Wanted): EngineKey[] {
+export function keysToLoad(
+  db: number,
+  { keys, optionalPages = [] }: Pick<Wanted, 'keys' | 'optionalPages'>,
+): EngineKey[] {
   const pageKeys = optionalPages.map(({ collection, number }) => new PageKey().aim(db, collection, number));
   return [...keys.map((name) => engineKeyOf(db, name)), ...pageKeys];
 }
 
-export function readAcquiredKeys(node: LocalParts, keys: readonly EngineKey[], wanted: Wanted): AcquiredKey[] {
+/** `keys` are those that `wanted` names. */
+export function readAcquiredKeys(node: LocalParts, keys: readonly EngineKey[], wanted: Acquire | Read): AcquiredKey[] {
+  const needsValue = wanted.type === 'acquire' && wanted.needsValue;
   let leftBytes = Math.min(wanted.valueBytes, MAX_UNREQUESTED_BYTES.all);
   return keys.map((key, index) => {
-    const maxBytes = wanted.needsValue && index === 0 ? Infinity : Math.min(leftBytes, MAX_UNREQUESTED_BYTES.each);
-    const acquired = readKey(node, key, maxBytes);
+    const maxBytes = needsValue && index === 0 ? Infinity : Math.min(leftBytes, MAX_UNREQUESTED_BYTES.each);
+    const acquired = readKey(node, key, wanted.keys[index] as string, maxBytes);
     leftBytes -= acquired.value?.bytes.length ?? 0;
     return acquired;
   });
+}
+
+/** Whether `readAcquiredKeys` would return this version. */
+export function hasVersion({ engine, recordStore }: LocalParts, key: EngineKey, version: KeyVersion): boolean {
+  const hasValue = engine.read(key, view) && !winningSiblingIsTombstone(view.bytes, view.start);
+  return (
+    hasValue === version.hasValue &&
+    version.stamp === (hasValue ? recordStore.stampOfRecord(view) : recordStore.stampOf(key))
+  );
 }
 
 /** Returns the wanted pages, and those that a command on the `acquired` keys will probably need. */
@@ -110,10 +132,9 @@ function* endPagesOf(node: LocalParts, db: number, acquired: readonly AcquiredKe
 }
 
 /** An expired value is returned too, because the primary's clock decides. */
-function readKey({ engine, recordStore }: LocalParts, key: EngineKey, maxBytes: number): AcquiredKey {
-  const name = keyNameOf(key);
+function readKey({ engine, recordStore }: LocalParts, key: EngineKey, name: string, maxBytes: number): AcquiredKey {
   if (!engine.read(key, view) || winningSiblingIsTombstone(view.bytes, view.start))
-    return { key: name, stamp: recordStore.stampOf(key), isOmitted: false };
+    return { key: name, value: undefined, stamp: recordStore.stampOf(key), isOmitted: false };
   const { bytes, start } = view;
   const stamp = recordStore.stampOfRecord(view);
   const [at, length] = [winningSiblingValueOffset(bytes, start), winningSiblingValueLength(bytes, start)];
@@ -123,7 +144,7 @@ function readKey({ engine, recordStore }: LocalParts, key: EngineKey, maxBytes: 
     expiresAtMs: winningSiblingExpiresAtMs(bytes, start),
     bytes: bytes.slice(at, isOmitted ? at : at + length),
   };
-  return { key: name, stamp, isOmitted, value };
+  return { key: name, value, stamp, isOmitted };
 }
 
 function readPage({ recordStore }: LocalParts, db: number, { collection, number }: PageAddress): Page {

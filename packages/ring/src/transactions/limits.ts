@@ -5,6 +5,9 @@ import { Refusal } from '@torc/base/errors';
 /** Each fetch repeats the command. This is reached only in a collection that is too large to be fetched whole. */
 export const MAX_FETCHES_PER_COMMAND = 2048;
 
+/** A read of more keys takes locks. The keys of a partition form one step, which its leader serves in one turn. */
+export const MAX_UNLOCKED_KEYS = 1024;
+
 /** Further commands wait until one of these has ended. */
 export const MAX_RUNNING_COMMANDS = 1024;
 

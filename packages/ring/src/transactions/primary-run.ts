@@ -16,6 +16,7 @@
  * 8. A final reply may wait for its turn on a watched key. The command then holds nothing, and can no longer fail.
  * 9. Nothing is prepared before the topology allows transactions, because members of release 0.6 back up single
  *    partitions until then. A read stores nothing, so it does not wait for that.
+ * 10. A simple read takes no locks in its first transaction, and always in the later ones, so writes cannot starve it.
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
@@ -43,7 +44,7 @@ import type { AdmissionQueue, AdmissionTicket } from './admission-queue.ts';
 import { OUTCOME_ENCODING } from './codec.ts';
 import type { CommandEffects } from './command-effects.ts';
 import type { CrossSlotCommand } from './cross-slot-command.ts';
-import { CHECK_INTERVAL_MS, DEADLINE_MS, LARGE_BYTES, MAX_ADMITTED_KEYS } from './limits.ts';
+import { CHECK_INTERVAL_MS, DEADLINE_MS, LARGE_BYTES, MAX_ADMITTED_KEYS, MAX_UNLOCKED_KEYS } from './limits.ts';
 import { type Participant, requireIntentFits } from './participant.ts';
 import { refusalOf, refused } from './refusal.ts';
 import type { Resolver } from './resolver.ts';
@@ -51,6 +52,9 @@ import { admitChanges, applyChanges } from './slot-changes.ts';
 import type { SlotMessenger } from './slot-messenger.ts';
 import type { StoredRecord, StoredRecords } from './stored-records.ts';
 import type { WatchTurns } from './watch-turns.ts';
+
+/** Release 0.6 knows neither `read` nor `verify`. */
+const PROTOCOL_OF_UNLOCKED_READS = 7;
 
 const TIMED_OUT = refused('unavailable', 'the keys could not all be locked before the deadline; nothing was written');
 const TOO_MANY_WAITERS = refused('unavailable', 'too many commands across slots are waiting; nothing was written');
@@ -104,7 +108,8 @@ export class PrimaryRun {
   request: ForwardedRequest;
   readonly #deps: PrimaryRunDeps;
   readonly #command: CrossSlotCommand;
-  readonly #ticket: AdmissionTicket;
+  #ticket: AdmissionTicket;
+  #takesLocks: boolean;
   readonly #skipsKeyAdmission: boolean;
   readonly #pending = new Map<RoutedRequest, SlotId>();
   /** Releases the locks of all attempts, so that one limit on slices in flight applies to them together. */
@@ -133,13 +138,31 @@ export class PrimaryRun {
     this.request = request;
     this.#command = command;
     this.#skipsKeyAdmission = deps.node.ports.probe.planted('aborted-acquires-pile-up');
-    const keys = this.#skipsKeyAdmission ? [] : command.keys.slice(0, MAX_ADMITTED_KEYS);
-    this.#ticket = deps.admission.createTicket(
-      keys.map((key) => admissionKey(deps.partitions().slotAt(key.bucket, key.position), keyNameOf(key))),
-    );
+    this.#takesLocks = !this.#mayReadUnlocked();
+    this.#ticket = this.#createTicket();
     this.#beganMs = deps.node.ports.clock.monotonicMs();
     this.#stamp = request.firstSentStamp || deps.node.stamps.advance();
     this.#isLarge = request.body.length > LARGE_BYTES;
+  }
+
+  /** Undelivered hints are checked by the slots of the steps, and a `read` has keys in other slots too. */
+  #mayReadUnlocked(): boolean {
+    const { isSimpleRead, keys } = this.#command;
+    if (!isSimpleRead || keys.length === 0 || keys.length > MAX_UNLOCKED_KEYS) return false;
+    const { body, hintedSlots = [] } = this.request;
+    return (
+      hintedSlots.length === 0 &&
+      body.length <= LARGE_BYTES &&
+      this.#deps.peers.protocols.allHave(PROTOCOL_OF_UNLOCKED_READS)
+    );
+  }
+
+  #createTicket(): AdmissionTicket {
+    const { admission, partitions } = this.#deps;
+    const keys = this.#takesLocks && !this.#skipsKeyAdmission ? this.#command.keys.slice(0, MAX_ADMITTED_KEYS) : [];
+    return admission.createTicket(
+      keys.map((key) => admissionKey(partitions().slotAt(key.bucket, key.position), keyNameOf(key))),
+    );
   }
 
   async run(): Promise<void> {
@@ -170,10 +193,22 @@ export class PrimaryRun {
       this.#records = undefined;
       counts.conflicts += 1;
       node.ports.probe.reached('transaction: restarted');
+      if (transaction.hasRead) this.#switchToLocks();
       // If this node leads all the slots, an attempt may need no I/O, and would otherwise never yield the turn.
       await sleep(node.ports.clock, this.#mayPrepare ? 1 : CHECK_INTERVAL_MS);
       await this.#awaitLayoutChange(transaction.participants);
     }
+  }
+
+  #switchToLocks(): void {
+    const { admission, node } = this.#deps;
+    if (node.ports.probe.planted('reader-never-locks')) return;
+    node.ports.probe.reached('transaction: a read falls back to locks');
+    const { progressMs } = this.#ticket;
+    admission.leave(this.#ticket);
+    this.#beganMs = Math.max(this.#beganMs, progressMs);
+    this.#takesLocks = true;
+    this.#ticket = this.#createTicket();
   }
 
   /**
@@ -343,7 +378,7 @@ export class PrimaryRun {
     const info = { id, primary, stamp: this.#stamp, request: { node, boot, count } };
     this.#servedSteps = 0;
     const ports = this.#createPorts(() => !transaction.isOpen);
-    const transaction: Transaction = new Transaction(info, ports);
+    const transaction: Transaction = new Transaction(info, ports, { takesLocks: this.#takesLocks });
     const deps: AcquiredRecordsDeps = {
       node: this.#deps.node,
       partitions,
@@ -404,7 +439,7 @@ export class PrimaryRun {
       return this.#answerAfter(hasLost && watchedKey !== undefined ? watchTurns.onLoss(watchedKey) : undefined, reply);
     }
     // A read has found an expired key. A later attempt can delete it, or finds that its leader has done so.
-    if (!this.#mayPrepare) throw TRANSACTION_ABORTED;
+    if (!this.#mayPrepare || !transaction.takesLocks) throw TRANSACTION_ABORTED;
     this.#requireOwnLock(transaction);
     records.warnOfStall();
     let writtenBytes = 0;

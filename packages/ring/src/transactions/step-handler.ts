@@ -11,9 +11,11 @@ import {
   type AddressedRequest,
   databaseOfSlot,
   firstPositionOfSlot,
+  type Read,
   type SlotId,
   type TransactionRequest,
   type TransactionResponse,
+  type Verify,
 } from '@torc/cluster/transactions/messages';
 import type { Transaction } from '@torc/cluster/transactions/transaction';
 import type { EngineKey } from '@torc/storage/key';
@@ -31,6 +33,10 @@ import { refusalOf, refused } from './refusal.ts';
 import { positionOfName } from './slot-changes.ts';
 import { type StepAnswer, StepBatch, type StepResult } from './step-batch.ts';
 import type { StoredRecords } from './stored-records.ts';
+import type { VersionReader } from './version-reader.ts';
+
+/** The steps that read records, and may have to wait for the disk. */
+type ReadingStep = Acquire | Read | Verify;
 
 const MALFORMED = refused('unavailable', 'another node sent a malformed request; nothing was written');
 const LAYOUT_CHANGED = refused('unavailable', 'the layout of the database is changing; nothing was written');
@@ -39,6 +45,7 @@ export interface StepHandlerDeps {
   readonly node: Pick<NodeParts, 'engine' | 'ports' | 'recordStore'>;
   readonly executor: TransactionExecutor;
   readonly participant: Participant;
+  readonly versions: VersionReader;
   readonly pauses: BackupPauses;
   readonly records: StoredRecords;
   readonly open: ReadonlyMap<string, Transaction>;
@@ -86,11 +93,11 @@ export class StepHandler {
   #serveStep(forwarded: ForwardedRequest, { slot, request }: AddressedRequest, identity: object): StepResult {
     if (!this.#fitsLayout(slot, request, forwarded)) {
       // The primary then starts another transaction, by the new layout.
-      const needsLock = request.type === 'acquire' || request.type === 'prepare' || request.type === 'validate';
+      const needsLock = isReading(request) || request.type === 'prepare' || request.type === 'validate';
       return answer(needsLock ? { type: 'lock-ended' } : LAYOUT_CHANGED, 'now');
     }
     try {
-      if (request.type === 'acquire') return this.#acquire(forwarded, slot, request, identity);
+      if (isReading(request)) return this.#readOrLoad(forwarded, slot, request, identity);
       return this.#dispatch(forwarded, slot, request);
     } catch (error) {
       const refusal = refusalOf(error);
@@ -114,7 +121,7 @@ export class StepHandler {
     );
   }
 
-  #dispatch(forwarded: ForwardedRequest, slot: SlotId, request: Exclude<TransactionRequest, Acquire>): StepResult {
+  #dispatch(forwarded: ForwardedRequest, slot: SlotId, request: Exclude<TransactionRequest, ReadingStep>): StepResult {
     const { node, open, participant, pauses, records } = this.#deps;
     const { probe } = node.ports;
     switch (request.type) {
@@ -125,10 +132,8 @@ export class StepHandler {
         const condition = request.isCommitted && !probe.planted('ack-before-commit') ? 'confirmed' : 'now';
         return this.#write(forwarded, condition, () => participant.resolve(slot, request.id, request.isCommitted));
       }
-      case 'validate': {
-        const condition = readNeedsLeadershipConfirmation(forwarded.level) ? 'confirmed' : 'leased';
-        return answer(participant.validate(slot, request.id, request.token), condition);
-      }
+      case 'validate':
+        return answer(participant.validate(slot, request.id, request.token), readConditionOf(forwarded));
       case 'status': {
         const running = open.get(request.id);
         if (running?.isOpen === true) {
@@ -153,24 +158,37 @@ export class StepHandler {
     }
   }
 
-  /** The records need not be committed yet, because `prepare` or `validate` follows in the same log. */
-  #acquire(forwarded: ForwardedRequest, slot: SlotId, request: Acquire, identity: object): StepResult {
-    const { node, participant } = this.#deps;
-    const acquire = (): ReturnType<Participant['acquire']> =>
-      participant.acquire(slot, forwarded.partition, request, identity);
+  #readOrLoad(forwarded: ForwardedRequest, slot: SlotId, request: ReadingStep, identity: object): StepResult {
+    const { node } = this.#deps;
     try {
-      const response = this.#loaded.has(identity) ? node.engine.withLoaded(acquire) : acquire();
-      return response instanceof Promise ? response : answer(response, 'now');
+      if (!this.#loaded.has(identity)) return this.#read(forwarded, slot, request, identity);
+      return node.engine.withLoaded(() => this.#read(forwarded, slot, request, identity));
     } catch (error) {
       if (error !== NEEDS_DISK_ERROR) throw error;
     }
     this.#loaded.add(identity);
-    const keys = keysToLoad(databaseOfSlot(slot), request);
+    const keys = keysToLoad(
+      databaseOfSlot(slot),
+      request.type === 'verify' ? { keys: request.versions.map(({ key }) => key) } : request,
+    );
     const page = node.recordStore.pages.takeMissed();
     // If the load fails, the blocking read reports the error.
     return this.#deps.load(page === undefined ? keys : [...keys, page]).catch((error: unknown) => {
       if (refusalOf(error) === undefined) throw error;
     });
+  }
+
+  /** The returned records need not be committed yet, because `prepare`, `validate` or `verify` follows in the term. */
+  #read(forwarded: ForwardedRequest, slot: SlotId, request: ReadingStep, identity: object): StepResult {
+    const { participant, versions } = this.#deps;
+    const { partition } = forwarded;
+    if (request.type === 'read') return answer(versions.read(slot, partition, request), 'now');
+    if (request.type === 'verify') {
+      const response = versions.verify(slot, partition, request);
+      return answer(response, response.type === 'ok' ? readConditionOf(forwarded) : 'now');
+    }
+    const response = participant.acquire(slot, partition, request, identity);
+    return response instanceof Promise ? response : answer(response, 'now');
   }
 
   #write(forwarded: ForwardedRequest, condition: ReplyCondition, work: () => TransactionResponse): StepResult {
@@ -186,6 +204,14 @@ export class StepHandler {
       this.#deps.executor.answerWhen(forwarded, result.condition);
     }
   }
+}
+
+function isReading(request: TransactionRequest): request is ReadingStep {
+  return request.type === 'acquire' || request.type === 'read' || request.type === 'verify';
+}
+
+function readConditionOf({ level }: ForwardedRequest): ReplyCondition {
+  return readNeedsLeadershipConfirmation(level) ? 'confirmed' : 'leased';
 }
 
 function answer(response: TransactionResponse, condition: ReplyCondition): StepAnswer {

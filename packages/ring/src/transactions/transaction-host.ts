@@ -29,6 +29,7 @@ import { Resolver } from './resolver.ts';
 import { SlotMessenger } from './slot-messenger.ts';
 import { StepHandler, type StepHandlerDeps } from './step-handler.ts';
 import { StoredRecords } from './stored-records.ts';
+import { VersionReader } from './version-reader.ts';
 import { WatchTurns } from './watch-turns.ts';
 
 export interface TransactionHostDeps
@@ -65,6 +66,7 @@ export class TransactionHost implements TransactionHandler {
   readonly #runner: TransactionHostDeps['runner'];
   readonly #steps: StepHandler;
   readonly #pauses: BackupPauses;
+  readonly #versions: VersionReader;
   /** The commands whose primary is here, by request id. */
   readonly #runs = new Map<string, PrimaryRun>();
   /** The time until which each retry waits for the commit record of its earlier attempt to be resolved. */
@@ -83,6 +85,7 @@ export class TransactionHost implements TransactionHandler {
     const admission = new AdmissionQueue(node.workMemory.transactions);
     const pauses = (this.#pauses = new BackupPauses({ node, partitions, uniqueId }));
     const participant = new Participant({ node, records, pauses, uniqueId });
+    const versions = (this.#versions = new VersionReader({ node, partitions, uniqueId }));
     const resolver = new Resolver({ node, messenger, records, partitions });
     this.#runner = runner;
     this.#deps = {
@@ -103,7 +106,7 @@ export class TransactionHost implements TransactionHandler {
       counts: this.counts,
       onEnd: (ended) => void this.#runs.delete(requestIdText(ended.request)),
     };
-    this.#steps = new StepHandler({ node, executor, participant, pauses, records, open, partitions, load });
+    this.#steps = new StepHandler({ node, executor, participant, versions, pauses, records, open, partitions, load });
     const { slotLocks } = node.recordStore;
     slotLocks.partitionOf = ({ bucket, position }) => partitions().at(bucket, position);
     slotLocks.slotOf = ({ bucket, position }) => partitions().slotAt(bucket, position);
@@ -211,6 +214,7 @@ export class TransactionHost implements TransactionHandler {
     const { node, records } = this.#deps;
     const { slotLocks } = node.recordStore;
     this.#pauses.onTermEnd(isAffected);
+    this.#versions.onTermEnd(isAffected);
     for (const record of records.all()) if (isAffected(record.partition)) records.forget(record);
     for (const lock of slotLocks.table.all) if (isAffected(lock.partition)) slotLocks.table.end(lock);
     for (const partition of slotLocks.unloaded.keys()) {

@@ -3,7 +3,12 @@ import { assert } from '@torc/base/assert';
 import { asciiBytes } from '@torc/base/bytes';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { ringPositionOf } from '@torc/base/position';
-import { type AddressedRequest, slotIdAt, type TransactionRequest } from '@torc/cluster/transactions/messages';
+import {
+  type AddressedRequest,
+  type SlotId,
+  slotIdAt,
+  type TransactionRequest,
+} from '@torc/cluster/transactions/messages';
 import { RESTORED_FILE } from '@torc/ring/membership/cluster-files';
 import { BATCH_ENCODING, REQUEST_ENCODING } from '@torc/ring/transactions/codec';
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
@@ -137,9 +142,14 @@ export class TransactionRing {
     key: string | typeof UNSHARDED_DB,
     when: (request: TransactionRequest) => boolean = () => true,
   ): void {
-    const heldSlot =
-      key === UNSHARDED_DB ? slotIdAt(key, 0) : slotIdAt(0, ringPositionOf(asciiBytes(key), 0, key.length));
-    this.#holdRequests(({ slot, request }) => slot === heldSlot && request.type === type && when(request));
+    this.#holdRequests(({ slot, request }) => slot === slotOfKey(key) && request.type === type && when(request));
+  }
+
+  /** Like `hold`, for several kinds of request. */
+  holdAll(...steps: readonly (readonly [type: TransactionRequest['type'], key: string])[]): void {
+    this.#holdRequests(({ slot, request }) =>
+      steps.some(([type, key]) => slot === slotOfKey(key) && request.type === type),
+    );
   }
 
   /** Like `hold`, for all slots that a member leads. */
@@ -213,6 +223,10 @@ export class TransactionRing {
 
 export function stepsOf(body: Uint8Array): readonly AddressedRequest[] {
   return BATCH_ENCODING.matches(body) ? BATCH_ENCODING.decode(body) : [REQUEST_ENCODING.decode(body)];
+}
+
+function slotOfKey(key: string | typeof UNSHARDED_DB): SlotId {
+  return key === UNSHARDED_DB ? slotIdAt(key, 0) : slotIdAt(0, ringPositionOf(asciiBytes(key), 0, key.length));
 }
 
 /** A process that has crashed does not continue. */

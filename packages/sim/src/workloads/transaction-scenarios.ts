@@ -39,6 +39,10 @@ export type TransactionScenarioName =
   | 'a lock ends between two requests'
   | 'a key that was only read is written'
   | 'a reader loses a lock'
+  | 'a key changes between two reads'
+  | 'a key is prepared between two reads'
+  | 'a key expires between two reads'
+  | 'a read competes with constant writes'
   | 'the primary dies after its commit'
   | 'the primary dies before its commit'
   | 'two commands lock in opposite orders'
@@ -169,6 +173,57 @@ const SCENARIOS: Readonly<Record<TransactionScenarioName, Scenario>> = {
     await ring.ask(ring.bystander, `SET ${z} second`);
     await ring.release();
     ring.expect('the reply', reader.text, 'first second');
+  },
+
+  async 'a key changes between two reads'(ring, { x, y, z }) {
+    await ring.ask(ring.bystander, `SET ${y} old`);
+    ring.hold('read', z);
+    const reader = await ring.begin(ring.leaderOf(x), ['MGET', x, y, z]);
+    await ring.ask(ring.bystander, `SET ${y} first`);
+    await ring.ask(ring.bystander, `SET ${z} second`);
+    await ring.release();
+    ring.expect('the reply', await ring.replyOf(reader), 'null first second');
+  },
+
+  async 'a key is prepared between two reads'(ring, { x, y, z }) {
+    ring.holdAll(['read', z], ['resolve', y]);
+    const reader = await ring.begin(ring.leaderOf(x), ['MGET', x, y, z]);
+    await ring.begin(ring.bystander, ...incrementAll(z, y));
+    ring.hold('resolve', y);
+    await ring.world.pass(MOMENT_MS);
+    await ring.release();
+    ring.expect('the reply', await ring.replyOf(reader), 'null 1 1');
+  },
+
+  async 'a key expires between two reads'(ring, { x, y, z }) {
+    await ring.ask(ring.bystander, `SET ${y} old PX 2000`);
+    ring.hold('read', z);
+    const reader = await ring.begin(ring.leaderOf(x), ['MGET', x, y, z]);
+    // The key stays live by the clock of the reader's primary.
+    ring.leaderOf(y).clock.jumpWall(3000);
+    ring.expect('the expired key', await ring.read(y), 'null');
+    await ring.ask(ring.bystander, `SET ${z} later`);
+    await ring.release();
+    ring.expect('the reply', await ring.replyOf(reader), 'null null later');
+  },
+
+  async 'a read competes with constant writes'(ring, { x, y }) {
+    let isOutdated = false;
+    // Each `verify` passes only after a write to its key.
+    const mustWait = (): boolean => {
+      const waits = !isOutdated;
+      isOutdated = false;
+      return waits;
+    };
+    ring.hold('verify', y, mustWait);
+    const reader = await ring.begin(ring.leaderOf(x), ['MGET', x, y]);
+    for (let count = 0; count < 5; count += 1) {
+      await ring.ask(ring.bystander, `INCR ${y}`);
+      isOutdated = true;
+      ring.hold('verify', y, mustWait);
+      await ring.world.pass(MOMENT_MS);
+    }
+    ring.expect('the reply during the writes', reader.text, 'null 1');
   },
 
   async 'the primary dies after its commit'(ring, { x, y }) {
