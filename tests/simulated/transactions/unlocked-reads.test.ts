@@ -1,4 +1,4 @@
-/** A simple read across slots takes no locks, unless it meets a conflict or needs more than one round. */
+/** A simple read across slots takes no locks, unless it meets a conflict or needs pages. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { stepsOf } from '@torc/sim/workloads/transaction-ring';
@@ -52,11 +52,13 @@ test('reads of collections, scripts and watched keys lock at once', async () => 
   assert.deepEqual(await run('WATCH a', 'MULTI', 'GET b', 'EXEC'), [[null], 'acquire validate']);
 });
 
-test('a read that needs a large value runs again with locks', async () => {
+test('a large value needs no lock, and a string with pages does', async () => {
   const { run } = await start();
-  const value = 'v'.repeat(70_000);
-  await run(`SET b ${value.slice(0, 35_000)}`, `APPEND b ${value.slice(35_000)}`);
-  assert.deepEqual(await run('MGET a b'), [[null, value], 'read acquire validate']);
+  await run('SETRANGE b 69999 v');
+  const paged = `${'\0'.repeat(69_999)}v`;
+  assert.deepEqual(await run('MGET a b'), [[null, paged], 'read acquire validate']);
+  await run('BITOP OR b b');
+  assert.deepEqual(await run('MGET a b'), [[null, paged], 'read verify']);
 });
 
 test('reads take locks while a member runs the previous release', async () => {

@@ -120,7 +120,7 @@ export interface Prepare {
 }
 
 /** Returns keys without locking them. They may be in any slots of one database in the addressed slot's partition. */
-export interface Read extends Pick<Wanted, 'keys' | 'valueBytes'> {
+export interface Read extends Pick<Wanted, 'keys' | 'needsValue' | 'valueBytes'> {
   readonly type: 'read';
 }
 

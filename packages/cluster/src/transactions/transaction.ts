@@ -6,7 +6,7 @@
  * 2. It aborts at the first response that is not a success. No abort is recorded.
  * 3. If it writes anywhere, every slot is prepared, even one that it only read. Reads pass locks, so after an early
  *    release a client could write the key that was read, and then still see the old value of a written one.
- * 4. A transaction without locks reads in one round, and writes nothing. It verifies the versions only after all reads
+ * 4. A transaction without locks writes nothing. It verifies every version that it has read, and only after all reads
  *    have returned, so they were all current at one moment.
  */
 import { assert } from '@torc/base/assert';
@@ -46,7 +46,7 @@ export const TRANSACTION_ABORTED: Error = new Error('the transaction has aborted
 export class Transaction {
   readonly info: TransactionInfo;
   readonly takesLocks: boolean;
-  /** Whether it has sent its reads without locks. */
+  /** Whether it has sent a read without locks. */
   hasRead = false;
   isOpen = true;
   /** The failure that ends the command. If an aborted transaction has none, the command may try again. */
@@ -58,7 +58,7 @@ export class Transaction {
   readonly #ports: TransactionPorts;
   /** The lock token of each slot in which a lock was requested, or `undefined` until that lock is granted. */
   readonly #tokens = new Map<SlotId, string | undefined>();
-  #verifications: readonly AddressedRequest[] = [];
+  readonly #verifications: AddressedRequest[] = [];
   #isPrepared = false;
 
   constructor(info: TransactionInfo, ports: TransactionPorts, { takesLocks }: { readonly takesLocks: boolean }) {
@@ -109,16 +109,17 @@ export class Transaction {
     return this.#sendAll(steps) as Promise<Granted[]>;
   }
 
-  /** Like `acquire`, without locks. A second call aborts the transaction. */
+  /** Like `acquire`, without locks. A request for pages aborts the transaction, because they have no versions. */
   async read(wanted: ReadonlyMap<SlotId, Wanted>): Promise<Granted[]> {
     assert(!this.takesLocks, 'a transaction either locks its keys or verifies them');
-    if (this.hasRead) this.abort();
     this.hasRead = true;
     const steps: AddressedRequest[] = [];
-    for (const [slot, { keys, valueBytes }] of wanted)
-      steps.push({ slot, request: { type: 'read', keys, valueBytes } });
+    for (const [slot, { keys, needsValue, valueBytes, page, optionalPages }] of wanted) {
+      if (page !== undefined || optionalPages !== undefined) this.abort();
+      steps.push({ slot, request: { type: 'read', keys, needsValue, valueBytes } });
+    }
     const grants = (await this.#sendAll(steps)) as Granted[];
-    this.#verifications = steps.map(({ slot }, at) => ({ slot, request: verificationOf(grants[at] as Granted) }));
+    steps.forEach(({ slot }, at) => this.#verifications.push({ slot, request: verificationOf(grants[at] as Granted) }));
     return grants;
   }
 

@@ -6,7 +6,8 @@
  *    only a run that had all its records can end.
  * 2. Keys that only a trial has requested (*guesses*), and pages that were read ahead, do not count towards the
  *    command's limits. They are no longer requested once the total including them has reached a limit.
- * 3. A transaction without locks gets only one fetch, in which the keys of a partition share a step.
+ * 3. Without locks, the keys of a partition share a step. Omitted values are requested from their own slots, because a
+ *    step returns only one large value.
  */
 import type { ByteRange } from '@torc/base/byte-range';
 import { latin1Bytes } from '@torc/base/bytes';
@@ -37,6 +38,7 @@ import { CollectionReadAhead } from './collection-read-ahead.ts';
 import { MAX_UNREQUESTED_BYTES, openAcquiredHead } from './grant.ts';
 import { limitExceeded } from './limits.ts';
 import { PageFetch, type WantedPages } from './page-fetch.ts';
+import { positionOfName } from './slot-changes.ts';
 
 type LocalParts = Pick<NodeParts, 'advice' | 'clock' | 'engine' | 'keyLocks' | 'ports' | 'recordStore' | 'waits'>;
 
@@ -47,6 +49,9 @@ const MAX_GUESSED_KEY_BYTES = 1024;
 
 /** Maximum number of slots that are asked for a value of any size in one round. Each may reply with 16 MiB. */
 const MAX_LARGE_VALUES_PER_FETCH = 16;
+
+/** A transaction without locks does not fetch further values if more were omitted. A conflict would waste them all. */
+const MAX_UNLOCKED_OMISSIONS = 64;
 
 const NO_PAGES: WantedPages = { collectionBytes: 0 };
 
@@ -117,6 +122,8 @@ export class AcquiredRecords implements WriteSetSource {
   readonly #missing = new Map<SlotId, Missing>();
   /** The slot to which each partition's keys are addressed without locks, by database and partition. */
   readonly #firstSlots = new Map<number, SlotId>();
+  /** The `qualifiedName` of each key that was requested without a lock, in that order. */
+  readonly #unlockedKeys: string[] = [];
   readonly #postponed: EngineKey[] = [];
   readonly #missingPages = new Set<AcquiredPages>();
   readonly #readAhead = new CollectionReadAhead();
@@ -171,6 +178,7 @@ export class AcquiredRecords implements WriteSetSource {
     if (this.isTrial) this.#guesses.add(qualified);
     else this.#useKey(name);
     this.#missingIn(slot).keys.add(name);
+    if (!this.transaction.takesLocks) this.#unlockedKeys.push(qualified);
     this.missingCount += 1;
     return false;
   }
@@ -221,6 +229,7 @@ export class AcquiredRecords implements WriteSetSource {
   /** Acquires the missing keys and pages. Throws `TRANSACTION_ABORTED`, a `Refusal` or a `DamageError`. */
   async fetch(): Promise<void> {
     const { transaction } = this;
+    if (!transaction.takesLocks && this.#omitted.size > MAX_UNLOCKED_OMISSIONS) transaction.abort();
     transaction.requireOpen();
     if (this.fetchCount > 0) for (const key of this.#postponed.splice(0)) this.request(key);
     if (this.#missing.size + this.#missingPages.size === 0) return;
@@ -278,7 +287,8 @@ export class AcquiredRecords implements WriteSetSource {
     for (const acquired of keys) {
       const { key, value, isOmitted } = acquired;
       const qualified = qualifiedName(db, key);
-      if (isOmitted && value?.type === STRING) this.#omitted.set(qualified, { slot, name: key });
+      if (isOmitted && value?.type === STRING)
+        this.#omitted.set(qualified, { slot: this.slotAt(db, positionOfName(key)), name: key });
       else this.#omitted.delete(qualified);
       this.#keys.set(qualified, acquired);
       this.sizeBytes += key.length + (value?.bytes.length ?? 0);
@@ -364,7 +374,12 @@ export class AcquiredRecords implements WriteSetSource {
   #readAheadOmitted(): void {
     if (this.sizeBytes > MAX_TRANSACTION_BYTES) return;
     let largeCount = 1;
-    for (const { slot, name } of this.#omitted.values()) {
+    // Without locks, the keys have arrived by partition. In that order, few leaders would serve each round.
+    const order = this.transaction.takesLocks ? this.#omitted.keys() : this.#unlockedKeys;
+    for (const qualified of order) {
+      const omitted = this.#omitted.get(qualified);
+      if (omitted === undefined) continue;
+      const { slot, name } = omitted;
       const missing = this.#missingIn(slot);
       // A small value that did not fit into an earlier grant arrives when its key is acquired again.
       missing.keys.add(name);

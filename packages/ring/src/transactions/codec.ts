@@ -229,6 +229,7 @@ function writeRequest(sink: FieldSink, request: TransactionRequest): void {
       return sink.name(request.share);
     case 'read':
       writeNames(sink, request.keys);
+      sink.flag(request.needsValue);
       return sink.u32(request.valueBytes);
     case 'verify':
       sink.name(request.token);
@@ -255,7 +256,7 @@ function readRequest(reader: FieldReader): TransactionRequest {
     case 'pause':
       return { type, id: reader.id(), share: reader.name() };
     case 'read':
-      return { type, keys: reader.list(readName), valueBytes: reader.u32() };
+      return { type, keys: reader.list(readName), needsValue: reader.flag(), valueBytes: reader.u32() };
     case 'verify':
       return { type, token: reader.name(), versions: reader.list(readVersion) };
     case 'replicate':

@@ -9,7 +9,6 @@ import {
 } from '@torc/base/record/encoded-record';
 import { LIST, SORTED_SET, STREAM } from '@torc/base/record/value-type';
 import type {
-  Acquire,
   AcquiredKey,
   KeyVersion,
   Page,
@@ -51,11 +50,10 @@ export function keysToLoad(
 }
 
 /** `keys` are those that `wanted` names. */
-export function readAcquiredKeys(node: LocalParts, keys: readonly EngineKey[], wanted: Acquire | Read): AcquiredKey[] {
-  const needsValue = wanted.type === 'acquire' && wanted.needsValue;
+export function readAcquiredKeys(node: LocalParts, keys: readonly EngineKey[], wanted: Wanted | Read): AcquiredKey[] {
   let leftBytes = Math.min(wanted.valueBytes, MAX_UNREQUESTED_BYTES.all);
   return keys.map((key, index) => {
-    const maxBytes = needsValue && index === 0 ? Infinity : Math.min(leftBytes, MAX_UNREQUESTED_BYTES.each);
+    const maxBytes = wanted.needsValue && index === 0 ? Infinity : Math.min(leftBytes, MAX_UNREQUESTED_BYTES.each);
     const acquired = readKey(node, key, wanted.keys[index] as string, maxBytes);
     leftBytes -= acquired.value?.bytes.length ?? 0;
     return acquired;

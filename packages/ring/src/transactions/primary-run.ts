@@ -158,10 +158,10 @@ export class PrimaryRun {
   }
 
   #createTicket(): AdmissionTicket {
-    const { admission, partitions } = this.#deps;
+    const partitions = this.#deps.partitions();
     const keys = this.#takesLocks && !this.#skipsKeyAdmission ? this.#command.keys.slice(0, MAX_ADMITTED_KEYS) : [];
-    return admission.createTicket(
-      keys.map((key) => admissionKey(partitions().slotAt(key.bucket, key.position), keyNameOf(key))),
+    return this.#deps.admission.createTicket(
+      keys.map((key) => admissionKey(partitions.slotAt(key.bucket, key.position), keyNameOf(key))),
     );
   }
 

@@ -16,7 +16,7 @@ import {
   type TransactionResponse,
 } from '@torc/cluster/transactions/messages';
 import type { SendSteps } from '@torc/cluster/transactions/transaction';
-import { handleBackgroundError, runInBackground } from '@torc/storage/background-errors';
+import { runInBackground } from '@torc/storage/background-errors';
 import type { NodeParts } from '@torc/node/node-parts';
 import { sleep } from '@torc/node/time/sleep';
 import { tryDecode } from '../peers/receive-message.ts';
@@ -114,7 +114,7 @@ class StepSender {
   /** The steps are routed after the current call stack has ended, also because their leader may be this node. */
   send(steps: readonly AddressedRequest[], onResponse?: Round['onResponse']): Promise<TransactionResponse[]> {
     if (steps.length === 0) return Promise.resolve([]);
-    if (this.#added.length === 0) void this.#enqueueAddedSoon();
+    if (this.#added.length === 0) void runInBackground(this.#deps.node.ports.clock, this.#enqueueAddedSoon());
     return new Promise((resolve) => {
       const responses = steps.map((): TransactionResponse => NO_ANSWER);
       const round = { responses, unansweredCount: steps.length, onResponse, resolve };
@@ -126,11 +126,7 @@ class StepSender {
     await Promise.resolve();
     const steps = this.#added;
     this.#added = [];
-    try {
-      this.#enqueue(steps, (slot) => this.#destinationOf(slot) ?? this.#rangeNameOf(slot));
-    } catch (error) {
-      handleBackgroundError(this.#deps.node.ports.clock, error);
-    }
+    this.#enqueue(steps, (slot) => this.#destinationOf(slot) ?? this.#rangeNameOf(slot));
   }
 
   #enqueue(steps: readonly Step[], laneOf: (slot: SlotId) => Lane['name']): void {

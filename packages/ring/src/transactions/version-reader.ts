@@ -29,7 +29,7 @@ export interface VersionReaderDeps {
   readonly node: Pick<NodeParts, 'engine' | 'evictor' | 'keyLocks' | 'ports' | 'recordStore'>;
   partitions(): Partitions;
   /** Returns a name that no node has used before. */
-  uniqueId(): string;
+  readonly uniqueId: () => string;
 }
 
 /** `read` and `verify` throw as `Engine.read` does. */
