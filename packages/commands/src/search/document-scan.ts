@@ -3,6 +3,7 @@
  * commands see only partial results and counts, so they do not depend on where the rows come from.
  */
 import type { Steps } from '@torc/json/steps';
+import { quoted, refuse } from '@torc/search/errors';
 import type { Schema } from '@torc/search/index/schema';
 import { matches } from '@torc/search/query/match';
 import { StatisticsCounter } from '@torc/search/query/statistics';
@@ -24,7 +25,10 @@ export async function scanIndex(run: SearchRun, pipeline: Pipeline, spareCount =
   const reader = new DocumentReader(run, schema, loadsAll ? 'all' : loaded);
   const measured = scorer === undefined ? undefined : await measure(reader, pipeline);
   const scan = new PartitionScan(pipeline, { spareCount, ...(measured && { statistics: measured.statistics }) });
-  const offer = ({ name, stamp, row, document }: IndexedDocument): void => void scan.offer(name, stamp, row, document);
+  const offer = (found: IndexedDocument): void => {
+    refuseFailedString(schema, found);
+    scan.offer(found.name, found.stamp, found.row, found.document);
+  };
   if (measured?.kept === undefined) await reader.readAll(offer);
   else await run.steps(measured.kept.values().map(offer) as Steps);
   return [scan.finish()];
@@ -33,12 +37,13 @@ export async function scanIndex(run: SearchRun, pipeline: Pipeline, spareCount =
 /** `kept` has all matches, or is `undefined` if they are too large. */
 async function measure(
   reader: DocumentReader,
-  { query: { filter } }: Pipeline,
+  { schema, query: { filter } }: Pipeline,
 ): Promise<{ statistics: StatisticsCounter; kept: readonly IndexedDocument[] | undefined }> {
   const statistics = new StatisticsCounter(filter);
   let kept: IndexedDocument[] | undefined = [];
   let keptBytes = 0;
   await reader.readAll((found) => {
+    refuseFailedString(schema, found);
     const { name, row, sizeBytes } = found;
     if (kept !== undefined && !row.hasFailed && matches(filter, row)) {
       kept.push(found);
@@ -48,6 +53,13 @@ async function measure(
     statistics.add(row);
   });
   return { statistics, kept };
+}
+
+/** Redis omits a hash or a JSON document that it cannot index. Strings are Torc's own source, and omit no match. */
+function refuseFailedString({ source }: Schema, { name, row }: IndexedDocument): void {
+  if (source !== 'JSONSTRING' || !row.hasFailed) return;
+  const reason = 'an indexed field has another type, or it is not JSON or has an unpaired surrogate';
+  refuse(`the string ${quoted(name)} cannot be searched: ${reason}; rewrite or delete it`);
 }
 
 export async function countDocuments(run: SearchRun, schema: Schema): Promise<DocumentCounts> {

@@ -18,7 +18,7 @@ import {
   VECTOR,
   WORD,
 } from './row.ts';
-import { type Field, foldsSortValue, type Schema } from './schema.ts';
+import { type Field, foldsSortValue, type JsonType, type Schema } from './schema.ts';
 import { sortableNumber, sortablePlace } from './terms.ts';
 import { storedVector, storedVectorOfJson, type VectorSpace } from './vectors.ts';
 import { foldCase, stemOf, tagsOf, wordsOf } from './words.ts';
@@ -29,6 +29,9 @@ const MAX_SORT_VALUE_BYTES = 128;
 const MIN_STEMMED_BYTES = 4;
 /** The fixed cost of indexing a word or another value, in scanned bytes. */
 const VALUE_COST_BYTES = 32;
+
+/** The format of `Date.prototype.toISOString`. The text of a date in another format would not compare by its time. */
+const DATE = /^\d{4}-\d\d-\d\dT\d\d:\d\d:\d\d\.\d{3}Z$/;
 
 /** Returns false if a value has the wrong type. */
 type Indexing = Steps<boolean>;
@@ -91,8 +94,10 @@ class RowBuilder {
     if (field.type !== 'NUMERIC') this.#addSortText(field, first);
     let isFirst = true;
     for (const item of items) {
+      if (field.jsonType !== undefined && !hasJsonType(item, field.jsonType)) return false;
       for (const value of item.type === 'array' ? yield* elementsOf(item) : [item]) {
         if (value.type !== 'null') {
+          if (field.jsonType === 'STRINGS' && value.type !== 'string') return false;
           if (!(yield* this.#addValue(field, value, isFirst))) return false;
           isFirst = false;
         }
@@ -171,6 +176,12 @@ class RowBuilder {
     this.#stepBytes = 0;
     return true;
   }
+}
+
+/** The elements of an array are not tested. */
+function hasJsonType({ type, bytes }: Item, jsonType: JsonType): boolean {
+  if (jsonType === 'DATE') return type === 'string' && DATE.test(latin1Text(bytes));
+  return type === (jsonType === 'STRINGS' ? 'array' : jsonType.toLowerCase());
 }
 
 function sortableNumberIn(text: string): string | undefined {

@@ -12,6 +12,10 @@ import { DEFAULT_STOP_WORDS, foldCase } from './words.ts';
 const FIELD_TYPES = ['TEXT', 'TAG', 'NUMERIC', 'GEO', 'VECTOR'] as const;
 export type FieldType = (typeof FIELD_TYPES)[number];
 
+/** The values of Torc's option `JSONTYPE`, without which a field also accepts arrays, and a `TAG` booleans. */
+const JSON_TYPES = ['STRING', 'NUMBER', 'BOOLEAN', 'DATE', 'STRINGS'] as const;
+export type JsonType = (typeof JSON_TYPES)[number];
+
 export type FieldFlag =
   'SORTABLE' | 'UNF' | 'NOINDEX' | 'NOSTEM' | 'CASESENSITIVE' | 'INDEXMISSING' | 'INDEXEMPTY' | 'WITHSUFFIXTRIE';
 
@@ -33,6 +37,7 @@ export interface Field {
   readonly weight: number;
   readonly separator: string | undefined;
   readonly vector: VectorOptions | undefined;
+  readonly jsonType: JsonType | undefined;
 }
 
 export interface Schema {
@@ -110,19 +115,21 @@ function parseField(args: Arguments, source: Source, number: number): Field {
   const vector = type === 'VECTOR' ? parseVectorOptions(args) : undefined;
   const flags = new Set<FieldFlag>();
   let weight = 1;
+  let jsonType: JsonType | undefined;
   let separator = type === 'TAG' && source === 'HASH' ? ',' : undefined;
   for (;;) {
     const flag = FLAGS[type].find((candidate) => args.accept(candidate));
     if (flag !== undefined) flags.add(flag);
     else if (type === 'TEXT' && args.accept('WEIGHT')) weight = args.number('WEIGHT');
     else if (type === 'TAG' && args.accept('SEPARATOR')) separator = args.text('SEPARATOR');
+    else if (source === 'JSONSTRING' && args.accept('JSONTYPE')) jsonType = args.choice('JSONTYPE', JSON_TYPES);
     else break;
   }
   if (separator !== undefined && separator.length !== 1) refuse(`SEPARATOR must be one byte, not ${quoted(separator)}`);
   if (flags.has('NOINDEX') && flags.has('INDEXMISSING')) {
     refuse(`field ${quoted(name)} cannot have both NOINDEX and INDEXMISSING`);
   }
-  return { number, name, location: parseLocation(source, path), type, flags, weight, separator, vector };
+  return { number, name, location: parseLocation(source, path), type, flags, weight, separator, vector, jsonType };
 }
 
 function parseVectorOptions(outer: Arguments): VectorOptions {

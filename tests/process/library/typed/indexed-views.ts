@@ -36,10 +36,10 @@ export function describeIndexedViews(newStore: () => Store | Promise<Store>): vo
   });
   afterEach(() => Promise.all([store.close(), other.close()]));
 
-  it('find and count see existing values, and omit keys that are no such values', async () => {
+  it('find and count see existing values, and omit other prefixes and types of key', async () => {
     const large = { age: 7, note: 'x'.repeat(600_000) };
     await plain.putMany(Object.entries({ a: { age: 30 }, b: { age: 20 }, c: {}, d: large }));
-    await other.command(['MSET', 'user:text', 'no JSON', 'user:typo', '{"age":"1"}', 'users', '{"age":1}']);
+    await other.command(['SET', 'users', '{"age":1}']);
     await other.put('user:spaced', ' { "age" : 25.0 } ');
     await other.command(['JSON.SET', 'user:document', '$', '{"age":1}']);
     assert.deepEqual(await idsOf(users.find({}, { orderBy: 'age' })), ['d', 'b', 'spaced', 'a', 'c']);

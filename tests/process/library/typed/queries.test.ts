@@ -134,6 +134,21 @@ it('a value that queries would miss or misread is not written', async () => {
   await assert.rejects(converted.withIndexes({ price: 'number' }).put('a', { price: 500 }), invalid(/schema converts/));
 });
 
+it('a stored value that cannot be indexed fails every query, and is named', async () => {
+  const view = store.json('odd:').withIndexes({ s: 'string', n: 'number', b: 'boolean', d: 'date', l: 'string[]' });
+  const mistyped = { s: [1, true, ['a']], n: ['1', [1]], b: ['true'], d: ['2020-01-01', 0], l: ['a', [true]] };
+  const texts = Object.entries(mistyped).flatMap(([name, values]) =>
+    values.map((value) => JSON.stringify({ [name]: value })),
+  );
+  for (const text of [...texts, 'no JSON', JSON.stringify({ other: '\ud800' })]) {
+    await store.put('odd:a', text);
+    await assert.rejects(view.count(), invalid(/`odd:a` cannot be searched/), text);
+    await assert.rejects(view.find({ n: 1 }).next(), invalid(/`odd:a` cannot be searched/), text);
+  }
+  await store.put('odd:a', JSON.stringify({ s: '', n: 0.5, b: false, d: new Date(0), l: [] }));
+  assert.equal(await view.count(), 1);
+});
+
 it('find reports a stored value that the schema rejects, or skips it', async () => {
   const schema = z.object({ n: z.number().refine(async (n) => n > 0) });
   const view = store.json('positive:', { schema }).withIndexes({ n: { type: 'number', unique: true } });

@@ -1,4 +1,4 @@
-/** Refuses to write a value that the queries of its view would miss, or would see differently from a read. */
+/** Refuses to write a value that the queries of its view would fail on, or would see differently from a read. */
 import { isDeepStrictEqual } from 'node:util';
 import { bufferOf } from '../../bytes.ts';
 import { InvalidValue } from '../codec/invalid-value.ts';

@@ -179,5 +179,6 @@ function parseField(name: string, alias: string, index: unknown): Field {
 function definitionOf({ path, alias, type }: Field): string[] {
   const location = `$${path.map((name) => `[${JSON.stringify(name)}]`).join('')}`;
   const kind = type === 'number' ? ['NUMERIC'] : ['TAG', 'CASESENSITIVE', 'INDEXEMPTY'];
-  return [location, 'AS', alias, ...kind, 'INDEXMISSING'];
+  const jsonType = type === 'string[]' ? 'STRINGS' : type.toUpperCase();
+  return [location, 'AS', alias, ...kind, 'INDEXMISSING', 'JSONTYPE', jsonType];
 }

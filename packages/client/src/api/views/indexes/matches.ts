@@ -160,9 +160,9 @@ export class MatchPages implements Pages<Match> {
     const order = this.#order;
     const shown = bytesIn((order && properties.get(order.alias)) ?? null);
     if (shown === undefined || order?.type !== 'number') return { ...match, sortValue: shown };
-    // A reply rounds numbers to 12 digits. An array, which only other clients can write here, sorts by its first.
-    const numbers = [valueOf(order, JSON.parse(match.json.toString()))].flat();
-    return { ...match, sortValue: Buffer.from(String(numbers.find((value) => typeof value === 'number'))) };
+    // A reply rounds numbers to 12 digits.
+    const exact = valueOf(order, JSON.parse(match.json.toString())) as number;
+    return { ...match, sortValue: Buffer.from(String(exact)) };
   }
 }
 
