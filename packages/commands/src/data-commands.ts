@@ -33,6 +33,7 @@ import { torcRange } from './keys/range.ts';
 import { scan, torcScan } from './keys/scan.ts';
 import { swapdb } from './keys/swapdb.ts';
 import { TTL_COMMANDS } from './keys/ttl.ts';
+import { torcEvictable } from './keys/torc-evictable.ts';
 import { LIST_EDIT_COMMANDS } from './lists/edit.ts';
 import { LIST_MOVE_COMMANDS } from './lists/move.ts';
 import { POP_COMMANDS } from './lists/pop.ts';
@@ -98,7 +99,7 @@ export const DATA_COMMANDS: readonly Command[] = [
   ...defineCommandGroup('bitmap', [...BIT_COMMANDS, ...BITFIELD_COMMANDS, bitop]),
   ...defineCommandGroup('generic', [...DEL_COMMANDS, ...EXPIRE_COMMANDS, ...RENAME_COMMANDS, ...TTL_COMMANDS, object]),
   ...defineCommandGroup('generic', [...FLUSH_COMMANDS, ...KEYS_COMMANDS, ...SORT_COMMANDS, scan, swapdb]),
-  ...defineCommandGroup('generic', [...DUMP_COMMANDS, restore, torcFeed, torcRange, torcScan]),
+  ...defineCommandGroup('generic', [...DUMP_COMMANDS, restore, torcEvictable, torcFeed, torcRange, torcScan]),
   ...defineCommandGroup('list', [...LIST_EDIT_COMMANDS, ...LIST_MOVE_COMMANDS, ...POP_COMMANDS, ...PUSH_COMMANDS]),
   ...defineCommandGroup('list', [...LIST_READ_COMMANDS, ...LIST_SEARCH_COMMANDS]),
   ...defineCommandGroup('sorted-set', [...ZADD_COMMANDS, ...ZCOUNT_COMMANDS, ...ZPOP_COMMANDS, ...ZRANGE_COMMANDS]),

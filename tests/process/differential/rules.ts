@@ -162,6 +162,7 @@ export const IN_SCRIPTS_SINCE_7_2: ReadonlySet<string> = new Set(
 /** Commands that Redis 7.0 lacks, or whose replies deliberately differ from those of a standalone Redis. */
 export const TORC_ONLY_COMMANDS: ReadonlyMap<string, string> = new Map([
   ['torc.documents', 'specific to Torc'],
+  ['torc.evictable', 'specific to Torc'],
   ['torc.dump', 'specific to Torc'],
   ['torc.setpending', 'specific to Torc'],
   ['torc.feed', 'specific to Torc'],

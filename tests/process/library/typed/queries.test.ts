@@ -159,3 +159,14 @@ it('find reports a stored value that the schema rejects, or skips it', async () 
   assert.deepEqual(await idsOf(view.find({}, { limit: 1, onInvalid: (_, id) => skipped.push(id) })), ['b']);
   assert.deepEqual(skipped, ['a']);
 });
+
+it('a database that evicts refuses a unique value, whose claim it may have evicted', async () => {
+  for (const maxmemoryPolicy of ['allkeys-lru', 'volatile-ttl'] as const) {
+    await using cache = await open({ maxmemoryBytes: 1e6, maxmemoryPolicy });
+    const view = cache.json('user:').withIndexes({ email: { type: 'string', unique: true } });
+    await cache.json('user:').put('a', { email: 'a@' });
+    await assert.rejects(view.put('b', { email: 'a@' }), invalid(/in a database that evicts/));
+    await view.put('c', {});
+    assert.equal(await view.clear(), 2);
+  }
+});

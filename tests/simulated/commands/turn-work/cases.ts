@@ -260,7 +260,7 @@ const names = (text: string): string[] => text.trim().split(/\s+/);
 /** Commands that handle a fixed number of keys and elements, in O(log n). */
 export const CONSTANT_WORK_COMMANDS: readonly string[] = names(`
   dbsize decr decrby expire expireat expiretime getbit incr incrby incrbyfloat memory|usage object|encoding object|freq
-  object|idletime object|refcount persist pexpire pexpireat pexpiretime pttl strlen ttl type
+  object|idletime object|refcount persist pexpire pexpireat pexpiretime pttl strlen torc.evictable ttl type
   hexists hget hincrby hincrbyfloat hlen hsetnx hstrlen blmove brpoplpush lindex llen lmove lset rpoplpush
   scard sismember smove geodist zcard zcount zincrby zlexcount zrank zrevrank zscore
   xgroup|create xgroup|createconsumer xgroup|setid xlen xsetid

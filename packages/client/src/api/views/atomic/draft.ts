@@ -214,7 +214,7 @@ export class Draft {
 export function replyAfter(changes: ReadonlyMap<string, ChangedKey>, command: KeyCommand): ScriptValue | undefined {
   const [name, key, member] = command;
   const changed = changes.get(bytesToMapKey(key));
-  if (changed === undefined) return undefined;
+  if (changed === undefined || name === 'TORC.EVICTABLE') return undefined;
   if (name === 'GET') {
     requireType(key, changed, 'string');
     return changed.value === undefined ? null : bufferOf(changed.value);

@@ -3,9 +3,9 @@
  * after a field's value, and holds the id of its owner.
  *
  * 1. A write of a document reads the claims of its values, and takes them. Two writes of one value therefore conflict.
- * 2. A claim counts only while its owner has the value. So a write that knows no claims still releases them, and
- *    deleting or expiring a claim only frees its space.
+ * 2. A claim counts only while its owner has the value. So a write that knows no claims still releases them.
  * 3. A claim expires after its document, never before.
+ * 4. A missing claim means that its value is free, unless the database evicts. The write is then refused.
  */
 import { fallbackOn } from '@torc/base/errors';
 import { bufferOf, bytesOf, bytesToMapKey } from '../../bytes.ts';
@@ -71,6 +71,7 @@ export async function writeWithClaims(
 class ClaimWriter {
   readonly #declaration: Declaration;
   readonly #draft: Draft;
+  #isKnownNotToEvict = false;
 
   constructor(declaration: Declaration, draft: Draft) {
     this.#declaration = declaration;
@@ -98,10 +99,21 @@ class ClaimWriter {
       if (owner === id && old.has(claim) && command.at(-1) === 'KEEPTTL') continue;
       // Setting an expiry changes no value, so it neither takes a claim nor fails for one.
       if (owner !== id && name === 'PEXPIRE') continue;
-      if (owner !== id && owner !== undefined && (await this.#holds(owner, claim)))
+      if (owner === undefined) await this.#requireNoEviction(claim);
+      else if (owner !== id && (await this.#holds(owner, claim)))
         throw new DuplicateValue(prefix + id, field.name, owner);
       await draft.write(['SET', bytesOf('key', claim), bytesOf('id', id), ...(await this.#expiryAfter(command))]);
     }
+  }
+
+  async #requireNoEviction(claim: string): Promise<void> {
+    this.#isKnownNotToEvict ||= (await this.#draft.readStored(['TORC.EVICTABLE', bytesOf('key', claim)])) === 0;
+    if (this.#isKnownNotToEvict) return;
+    const subject = `the unique fields of the view ${JSON.stringify(this.#declaration.prefix)}`;
+    throw new TorcError(
+      'invalid',
+      `${subject} cannot be enforced in a database that evicts: use the policy noeviction`,
+    );
   }
 
   /** Unlike GET, MGET accepts a key that has since become a collection. */
