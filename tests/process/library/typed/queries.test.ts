@@ -69,7 +69,8 @@ it('a wrong filter is an error that names its field', async () => {
   // @ts-expect-error The operand is no list.
   await assert.rejects(orders.count({ state: { in: 'open' } }), invalid(/needs an array/));
   // @ts-expect-error The filter is no object.
-  await assert.rejects(orders.count(null), invalid(/the filter must be an object/));
+  await assert.rejects(orders.count(null), invalid(/the filter must be a plain object/));
+  await assert.rejects(orders.count(Object.create({ total: 1 }) as object), invalid(/must be a plain object/));
   await assert.rejects(orders.count({ total: {} }), invalid(/is empty/));
   await assert.rejects(orders.count({ total: Number.NaN }), invalid(/finite/));
   await assert.rejects(orders.count({ at: new Date(Number.NaN) }), invalid(/needs a Date/));

@@ -125,7 +125,8 @@ export class JsonView<T, Input = T, Fields = unknown> {
    * With a `unique` field, every write is a transaction, and fails with `DuplicateValue` if another id holds the
    * field's value. An id holds it from a write through such a view until it is deleted, expires or has another value.
    * Values that were written earlier or in other ways are not checked and hold nothing, until they are written through
-   * this view, as by `update(id, (value) => value)`. In a database that evicts, a new unique value fails with `invalid`.
+   * this view, as by `update(id, (value) => value)`. In a database that evicts, a new unique value fails with
+   * `invalid`.
    */
   withIndexes<const Declared extends Indexes<T>>(
     indexes: Declared & OnlyFieldsOf<T, Declared>,

@@ -14,7 +14,8 @@ export type Filter<Fields> = unknown extends Fields
 
 /**
  * A value that the field must equal, or comparisons. `null` matches a field that is `null` or missing. An array of
- * strings is tested for an element with `has`.
+ * strings is tested for an element with `has`. Pass unvalidated input as `{ in: [input] }`, since it may be an object
+ * of comparisons.
  */
 export type Condition<Value> = [Value] extends [readonly (infer Element)[]]
   ? { readonly has?: Element; readonly not?: null } | null
@@ -61,7 +62,8 @@ export interface Query {
 
 /** Throws `invalid` unless `filter` is one of this declaration. */
 export function queryOf(declaration: Declaration, filter: unknown = {}): Query {
-  if (!isPlainObject(filter)) throw new TorcError('invalid', 'the filter must be an object of fields and conditions');
+  if (!isPlainObject(filter))
+    throw new TorcError('invalid', 'the filter must be a plain object of fields and conditions');
   const query: Query = { declaration, clauses: [], tests: [], parameters: [] };
   for (const [name, condition] of Object.entries(filter)) {
     const field = declaration.field(name, 'the filter');
