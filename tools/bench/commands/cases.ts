@@ -29,7 +29,7 @@ export interface Suite {
 /** The commands that have no case, because their work does not depend on data. */
 export const WITHOUT_DATA: readonly string[] = [
   'asking echo ping quit readonly readwrite select time torc.level wait',
-  'ft._list ft.create ft.dropindex function script swapdb torc.evictable torc.explain torc.resolve',
+  'ft._list ft.create ft.dropindex function script swapdb torc.explain torc.resolve',
   // `bench -- pubsub` and `bench -- feed` time these with their subscribers and readers.
   'publish pubsub spublish torc.feed',
 ].flatMap((names) => names.split(' '));
