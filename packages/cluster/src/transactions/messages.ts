@@ -125,7 +125,7 @@ export interface Read extends Pick<Wanted, 'keys' | 'needsValue' | 'valueBytes'>
 }
 
 export interface KeyVersion extends Pick<AcquiredKey, 'key' | 'stamp'> {
-  /** The tombstone of an expired value has the stamp of that value. */
+  /** The tombstone of an expired value has the stamp of that value, so the stamp alone would miss an expiry. */
   readonly hasValue: boolean;
 }
 

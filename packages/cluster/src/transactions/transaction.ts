@@ -106,7 +106,7 @@ export class Transaction {
         },
       });
     }
-    return this.#sendAll(steps) as Promise<Granted[]>;
+    return this.#sendForGrants(steps);
   }
 
   /** Like `acquire`, without locks. A request for pages aborts the transaction, because they have no versions. */
@@ -118,7 +118,7 @@ export class Transaction {
       if (page !== undefined || optionalPages !== undefined) this.abort();
       steps.push({ slot, request: { type: 'read', keys, needsValue, valueBytes } });
     }
-    const grants = (await this.#sendAll(steps)) as Granted[];
+    const grants = await this.#sendForGrants(steps);
     steps.forEach(({ slot }, at) => this.#verifications.push({ slot, request: verificationOf(grants[at] as Granted) }));
     return grants;
   }
@@ -166,6 +166,13 @@ export class Transaction {
 
   #release(slots: readonly SlotId[]): void {
     this.#ports.release(slots, { type: 'resolve', id: this.info.id, isCommitted: false });
+  }
+
+  async #sendForGrants(steps: readonly AddressedRequest[]): Promise<Granted[]> {
+    const responses = await this.#sendAll(steps);
+    if (responses.every((response) => response.type === 'granted')) return responses;
+    this.abort();
+    throw TRANSACTION_ABORTED;
   }
 
   /** Waits for all responses even after an abort, so that the next attempt starts when its slots have leaders. */

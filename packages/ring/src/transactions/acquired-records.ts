@@ -50,7 +50,10 @@ const MAX_GUESSED_KEY_BYTES = 1024;
 /** Maximum number of slots that are asked for a value of any size in one round. Each may reply with 16 MiB. */
 const MAX_LARGE_VALUES_PER_FETCH = 16;
 
-/** A transaction without locks does not fetch further values if more were omitted. A conflict would waste them all. */
+/** A leader loads the values of one step together, and they share one limit on the size of its reply. */
+const MAX_SLOTS_PER_READ = 16;
+
+/** With more omitted values a read takes locks, because one conflict would waste all their transfers. */
 const MAX_UNLOCKED_OMISSIONS = 64;
 
 const NO_PAGES: WantedPages = { collectionBytes: 0 };
@@ -120,8 +123,10 @@ export class AcquiredRecords implements WriteSetSource {
   /** The keys that the command has written in any of its runs, by `qualifiedName`. */
   readonly #written = new Set<string>();
   readonly #missing = new Map<SlotId, Missing>();
-  /** The slot to which each partition's keys are addressed without locks, by database and partition. */
-  readonly #firstSlots = new Map<number, SlotId>();
+  /** Without locks, the slot to which the keys of each slot are addressed. */
+  readonly #addresses = new Map<SlotId, SlotId>();
+  /** The step that the next slot joins, by database and partition. */
+  readonly #openSteps = new Map<number, { readonly address: SlotId; slotCount: number }>();
   /** The `qualifiedName` of each key that was requested without a lock, in that order. */
   readonly #unlockedKeys: string[] = [];
   readonly #postponed: EngineKey[] = [];
@@ -186,9 +191,15 @@ export class AcquiredRecords implements WriteSetSource {
   #addressOf({ bucket, position }: EngineKey): SlotId {
     const slot = this.slotAt(bucket, position);
     const partition = this.transaction.takesLocks ? undefined : this.#deps.partitions.at(bucket, position);
-    return partition === undefined
-      ? slot
-      : this.#firstSlots.getOrInsert(partition * FIRST_RESERVED_BUCKET_NUMBER + bucket, slot);
+    if (partition === undefined) return slot;
+    return this.#addresses.getOrInsertComputed(slot, () => {
+      const id = partition * FIRST_RESERVED_BUCKET_NUMBER + bucket;
+      let step = this.#openSteps.get(id);
+      if (step === undefined || step.slotCount === MAX_SLOTS_PER_READ) step = { address: slot, slotCount: 0 };
+      step.slotCount += 1;
+      this.#openSteps.set(id, step);
+      return step.address;
+    });
   }
 
   /**
@@ -374,7 +385,7 @@ export class AcquiredRecords implements WriteSetSource {
   #readAheadOmitted(): void {
     if (this.sizeBytes > MAX_TRANSACTION_BYTES) return;
     let largeCount = 1;
-    // Without locks, the keys have arrived by partition. In that order, few leaders would serve each round.
+    // Without locks, `#omitted` is grouped by partition. The order of the requests spreads each round over the leaders.
     const order = this.transaction.takesLocks ? this.#omitted.keys() : this.#unlockedKeys;
     for (const qualified of order) {
       const omitted = this.#omitted.get(qualified);

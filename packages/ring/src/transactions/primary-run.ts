@@ -16,7 +16,7 @@
  * 8. A final reply may wait for its turn on a watched key. The command then holds nothing, and can no longer fail.
  * 9. Nothing is prepared before the topology allows transactions, because members of release 0.6 back up single
  *    partitions until then. A read stores nothing, so it does not wait for that.
- * 10. A simple read takes no locks in its first transaction, and always in the later ones, so writes cannot starve it.
+ * 10. After a failed read without locks, every attempt takes locks, so writes cannot starve it.
  */
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
@@ -145,10 +145,10 @@ export class PrimaryRun {
     this.#isLarge = request.body.length > LARGE_BYTES;
   }
 
-  /** Undelivered hints are checked by the slots of the steps, and a `read` has keys in other slots too. */
   #mayReadUnlocked(): boolean {
     const { isSimpleRead, keys } = this.#command;
     if (!isSimpleRead || keys.length === 0 || keys.length > MAX_UNLOCKED_KEYS) return false;
+    // Undelivered hints are checked only for a step's own slot, but a `read` covers others too.
     const { body, hintedSlots = [] } = this.request;
     return (
       hintedSlots.length === 0 &&

@@ -47,18 +47,18 @@ const BUFFER_BYTES = 4096;
 
 export class StoredRecords {
   readonly #node: LocalParts;
+  /** Each overwriter keeps its last buffer, and a view of it. This one gets only `#buffer`. */
+  readonly #smallOverwriter: LocalRecordOverwriter;
   readonly #overwriter: LocalRecordOverwriter;
-  readonly #deleter: LocalRecordOverwriter;
-  /** A transaction has at most one record in a slot. The arrays are replaced, so that `all` allows removals. */
-  readonly #slots = new Map<SlotId, readonly StoredRecord[]>();
+  /** A transaction has at most one record in a slot, so each slot's records are indexed by transaction id. */
+  readonly #slots = new Map<SlotId, Map<string, StoredRecord>>();
   readonly #key = new EngineKey();
-  /** Small records are encoded here, because the overwriter creates a view of each new buffer. */
   readonly #buffer = new Uint8Array(BUFFER_BYTES);
 
   constructor(node: LocalParts) {
     this.#node = node;
     this.#overwriter = new LocalRecordOverwriter(node.engine);
-    this.#deleter = new LocalRecordOverwriter(node.engine);
+    this.#smallOverwriter = new LocalRecordOverwriter(node.engine);
     this.#key.bytes = new Uint8Array(KEY_BYTES);
     this.#key.end = KEY_BYTES;
   }
@@ -68,11 +68,11 @@ export class StoredRecords {
   }
 
   *all(): Generator<StoredRecord> {
-    for (const records of this.#slots.values()) yield* records;
+    for (const records of this.#slots.values()) yield* records.values();
   }
 
   find(slot: SlotId, transactionId: string): StoredRecord | undefined {
-    return this.#slots.get(slot)?.find(({ content }) => content.transaction.id === transactionId);
+    return this.#slots.get(slot)?.get(transactionId);
   }
 
   /** Returns a timestamp for `put`. Call it before the entry's first write, because it may sync the log, or throw. */
@@ -95,22 +95,29 @@ export class StoredRecords {
     const sizeBytes = encodedRecordBytes(stored);
     const bytes = sizeBytes <= BUFFER_BYTES ? this.#buffer : new Uint8Array(sizeBytes);
     encodeRecordInto(stored, bytes, 0);
-    this.#overwriter.put(this.#keyOf(record), bytes, 0, sizeBytes, keyCountDeltaOfWrite(replaced !== undefined, true));
+    const overwriter = bytes === this.#buffer ? this.#smallOverwriter : this.#overwriter;
+    overwriter.put(this.#keyOf(record), bytes, 0, sizeBytes, keyCountDeltaOfWrite(replaced !== undefined, true));
     this.#remember(record);
     return record;
   }
 
   /** Deletes a record as part of the running entry. It cannot fail. */
   delete(record: StoredRecord): void {
-    this.#deleter.put(this.#keyOf(record), ABSENT_RECORD, 0, ABSENT_RECORD.length, keyCountDeltaOfWrite(true, false));
+    this.#overwriter.put(
+      this.#keyOf(record),
+      ABSENT_RECORD,
+      0,
+      ABSENT_RECORD.length,
+      keyCountDeltaOfWrite(true, false),
+    );
     this.forget(record);
   }
 
   /** Removes a record from memory only, because this node no longer leads its slot. */
-  forget(record: StoredRecord): void {
-    const others = this.#othersInSlot(record);
-    if (others.length === 0) this.#slots.delete(record.slot);
-    else this.#slots.set(record.slot, others);
+  forget({ slot, content }: StoredRecord): void {
+    const records = this.#slots.get(slot);
+    records?.delete(content.transaction.id);
+    if (records?.size === 0) this.#slots.delete(slot);
   }
 
   /** Reads the records of a partition with these key ranges. It blocks on the disk, and loads all or nothing. */
@@ -128,11 +135,7 @@ export class StoredRecords {
   }
 
   #remember(record: StoredRecord): void {
-    this.#slots.set(record.slot, this.#slots.has(record.slot) ? [...this.#othersInSlot(record), record] : [record]);
-  }
-
-  #othersInSlot({ slot, content: { transaction } }: StoredRecord): StoredRecord[] {
-    return this.#slots.get(slot)?.filter(({ content }) => content.transaction.id !== transaction.id) ?? [];
+    this.#slots.getOrInsertComputed(record.slot, () => new Map()).set(record.content.transaction.id, record);
   }
 
   /** The result is valid until the next call. */
@@ -149,7 +152,7 @@ export class StoredRecords {
   #freeNumberIn(slot: SlotId): number {
     const records = this.#slots.get(slot);
     if (records === undefined) return 0;
-    const used = new Set(records.map(({ number }) => number));
+    const used = new Set(records.values().map(({ number }) => number));
     let number = 0;
     while (used.has(number)) number += 1;
     return number;

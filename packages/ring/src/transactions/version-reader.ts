@@ -77,7 +77,7 @@ export class VersionReader {
     for (const partition of this.#tokens.keys()) if (isAffected(partition)) this.#tokens.delete(partition);
   }
 
-  /** False if the layout differs from the sender's or is changing, or if a flush or a long run has the key. */
+  /** False if the layout differs from the sender's or is changing, or if a flush or a long run has locked the key. */
   #isServed(key: EngineKey, partition: number): boolean {
     const { keyLocks } = this.#deps.node;
     const partitions = this.#deps.partitions();

@@ -9,7 +9,7 @@ export const CROSS_SLOT_METRICS: readonly Metric<CrossSlotStatus>[] = defineMetr
     read: ({ totals }) => ({ committed: totals.committed, 'read-only': totals.readOnly, failed: totals.failed }),
   },
   torc_cross_slot_conflicts_total: {
-    help: 'Attempts that were aborted and repeated, mostly because an older command needed one of their keys. Clients see only the delay.',
+    help: 'Attempts that were aborted and repeated, mostly because an older command needed one of their keys, or because a read needed locks after all. Clients see only the delay.',
     read: ({ totals }) => totals.conflicts,
   },
   torc_cross_slot_active_commands: {
