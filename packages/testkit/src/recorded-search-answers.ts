@@ -22,8 +22,14 @@ export type SearchSubject = (command: readonly string[]) => Answer | Promise<Ans
 const FOLDER = process.env['TORC_SEARCH_ANSWERS'] ?? join(import.meta.dirname, '../../../../shared/search-answers');
 const OUT_OF_SCOPE = 'a function or a reducer that Torc refuses by name';
 
-/** Declares a test. `openEmpty` is called for each data set. */
+/** Declares the tests. `openEmpty` is called for each data set. */
 export function testRecordedAnswers(subject: string, openEmpty: () => SearchSubject | Promise<SearchSubject>): void {
+  test(`${subject} gives replies and errors in the form of the recordings`, async () => {
+    const run = await openEmpty();
+    for (const line of ['FT.CREATE i SCHEMA n NUMERIC', 'HSET a n 1', 'HSET b n 2']) await run(line.split(' '));
+    assert.deepEqual(await run(['FT.SEARCH', 'i', '@n:[2 2]']), [1, 'b', ['n', '2']]);
+    assert.match((await run(['FT.SEARCH', 'i', '@n:['])) as string, /^-ERR /);
+  });
   // A skipped test fails in CI, which cannot install the recordings.
   if (!existsSync(FOLDER)) return console.log(`no ${FOLDER}, so no recorded answers are compared`);
   test(`${subject} gives at least 99 % of the recorded answers within the scope`, (t) => replay(t, openEmpty));
