@@ -235,3 +235,19 @@ test('a wrong cursor or option gets an error that names the cause', async () => 
 test('crashes lose no name, and name no lost write', async () => {
   for (const seed of [1, 2, 3]) assert.deepEqual(await runFeedCrashes(seed), []);
 });
+
+test('a cursor stays valid if its own entry is trimmed during the read', async (t) => {
+  const reader = await Reader.start(10);
+  const { node, scheduler } = reader.world;
+  await reader.ask('SET a 1');
+  assert.equal(await reader.read(), '1 write a');
+  await scheduler.runFor(8000);
+  await reader.ask('SET b 1');
+  // The read pauses after its first heads.
+  const pause = t.mock.method(node.engine, 'pause', () => {
+    pause.mock.restore();
+    return new Promise<void>((resolve) => void reader.world.clock.setTimer(6000, resolve));
+  });
+  assert.equal(await reader.read(), '1 write b');
+  assert.equal(reader.storedEntries, 1);
+});

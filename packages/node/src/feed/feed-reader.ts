@@ -81,13 +81,21 @@ export class FeedReader {
       if (number < head.trimmed || number > head.last || (forgetsCheck && number > 0 && number === head.trimmed))
         return false;
       const known = number === head.last ? head.lastCheck : number === head.trimmed ? head.trimmedCheck : undefined;
-      // A cursor taken right after a damaged head was replaced has no entry at its place, which counts as check 0.
-      const found = known ?? (await this.#logs.loadEntry(log, number, ({ check }) => check)) ?? 0;
+      const found = known ?? (await this.#loadCheck(log));
       if (log.check === 0) this.#foundChecks = (this.#foundChecks + found) >>> 0;
       else if (found !== log.check) return false;
       log.check = found;
     }
     return true;
+  }
+
+  async #loadCheck(log: OpenLog): Promise<number> {
+    const stored = await this.#logs.loadEntry(log, log.number, ({ check }) => check);
+    if (stored !== undefined) return stored;
+    // The entry may have been trimmed since the head was read.
+    const head = await this.#logs.loadHead(log);
+    // A cursor taken right after a damaged head was replaced has no entry at its place, which counts as check 0.
+    return head?.trimmed === log.number ? head.trimmedCheck : 0;
   }
 
   /** The logs take turns, from a random one on, so that none starves. Returns false if an entry has been trimmed. */
