@@ -16,15 +16,7 @@ import { subtractRanges } from '../version/key-ranges.ts';
 import type { KeyBuffer } from './key-buffer.ts';
 import { NO_PENDING_CURSOR_CALL, InterruptedCursorCall } from './interrupted-cursor-call.ts';
 
-const NO_BYTES = new Uint8Array(0);
-
 export class BoundedCursor implements Cursor {
-  keyBytes: Uint8Array = NO_BYTES;
-  keyStart = 0;
-  keyEnd = 0;
-  recordBytes: Uint8Array = NO_BYTES;
-  recordStart = 0;
-  recordEnd = 0;
   readonly #inner: Cursor;
   readonly #windows: readonly KeyRange[];
   /** Index of the current window (visible key range). It is out of bounds when the cursor is at its end. */
@@ -44,6 +36,31 @@ export class BoundedCursor implements Cursor {
   constructor(inner: Cursor, range: KeyRange, holes: readonly KeyRange[]) {
     this.#inner = inner;
     this.#windows = subtractRanges(holes, range);
+  }
+
+  get keyBytes(): Uint8Array {
+    return this.#inner.keyBytes;
+  }
+
+  get keyStart(): number {
+    return this.#inner.keyStart;
+  }
+
+  get keyEnd(): number {
+    return this.#inner.keyEnd;
+  }
+
+  /** The record is not copied at each step, because a `LargeBlockCursor` reads it only on demand. */
+  get recordBytes(): Uint8Array {
+    return this.#inner.recordBytes;
+  }
+
+  get recordStart(): number {
+    return this.#inner.recordStart;
+  }
+
+  get recordEnd(): number {
+    return this.#inner.recordEnd;
   }
 
   get wants(): BlockRequest | undefined {
@@ -81,14 +98,7 @@ export class BoundedCursor implements Cursor {
   #forward(answer: CursorResultCode): CursorResultCode {
     let code = answer;
     while (code === CURSOR_AT_ENTRY) {
-      const { keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd } = this.#inner;
-      // Comparing first avoids V8's write barrier.
-      if (this.keyBytes !== keyBytes) this.keyBytes = keyBytes;
-      if (this.recordBytes !== recordBytes) this.recordBytes = recordBytes;
-      this.keyStart = keyStart;
-      this.keyEnd = keyEnd;
-      this.recordStart = recordStart;
-      this.recordEnd = recordEnd;
+      const { keyBytes, keyStart, keyEnd } = this.#inner;
       if (!isOver(this.#window(), keyBytes, keyStart, keyEnd)) break;
       do this.#at += 1;
       while (isOver(this.#window(), keyBytes, keyStart, keyEnd));
