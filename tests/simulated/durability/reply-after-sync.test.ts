@@ -36,8 +36,8 @@ const COLLECTION_ANSWERS = 6;
 
 /**
  * Commands whose replies need not wait for a sync. WATCH always replies OK; only EXEC depends on the key. TORC.EXPLAIN
- * reports the current state, durable or not. OBJECT FREQ always returns an error for an existing key. The key of
- * TORC.EVICTABLE only routes it.
+ * reports the current state, durable or not. OBJECT FREQ always returns an error for an existing key. TORC.EVICTABLE
+ * reports a setting, and does not read its key.
  */
 const RESTS_ON_NOTHING: ReadonlySet<string> = new Set('watch torc.explain object|freq torc.evictable'.split(' '));
 

@@ -50,7 +50,7 @@ export class BoundedCursor implements Cursor {
     return this.#inner.keyEnd;
   }
 
-  /** The record is not copied at each step, because a `LargeBlockCursor` reads it only on demand. */
+  /** Must stay a getter: in a compaction, accessing a record can load a large block from disk. */
   get recordBytes(): Uint8Array {
     return this.#inner.recordBytes;
   }
