@@ -22,6 +22,7 @@ import type { ScalableRing } from './autoscale/scalable-ring.ts';
 import type { NamePage } from '@torc/node/store/name-walk';
 import type { PositionsToRead } from '@torc/ring/scan/page-sources';
 import type { NamePageRequest } from '@torc/ring/scan/ring-names';
+import type { RingSearchRequest } from '@torc/ring/scan/ring-search';
 import type { RingMember } from './member.ts';
 import { DatabaseApi } from './layout/database-api.ts';
 import { DcApi } from './moves/dc-api.ts';
@@ -132,6 +133,11 @@ export class RingApi {
   /** Counts a database's keys, including expired ones that are still stored. */
   countKeys(request: Omit<PositionsToRead, 'deadlineMs'>): Promise<number | RejectedOutcome> {
     return this.#member.keyCounts.count({ ...request, deadlineMs: this.#deadlineMs() });
+  }
+
+  /** Runs a task of a search wherever the database's rows are, and resolves to the answers. */
+  search(request: Omit<RingSearchRequest, 'timeoutMs'>): Promise<readonly Uint8Array[] | RejectedOutcome> {
+    return this.#member.searches.ask({ ...request, timeoutMs: this.options.deadlineMs });
   }
 
   editFeed(db: number, edit: FeedEdit): Promise<RejectedOutcome | undefined> {

@@ -9,7 +9,7 @@ import { assert } from '@torc/base/assert';
 import { diskLimitOf } from '@torc/base/disk-limits';
 import { DiskError, Refusal } from '@torc/base/errors';
 import { DEFAULT_TREE_SIZE_LIMITS, type TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
-import { feedBucketOf, MAX_DATABASE_NUMBER } from '@torc/storage/key';
+import { feedBucketOf, MAX_DATABASE_NUMBER, rowBucketOf } from '@torc/storage/key';
 import type { TombstonePurgeRule } from '@torc/storage/compaction/purge-rule';
 import { Engine } from '@torc/storage/engine';
 import type { EnginePorts } from '@torc/storage/engine-parts';
@@ -48,6 +48,7 @@ import { TorcNode } from './node.ts';
 import { BackgroundWorkPacer } from './pacing/background-work-pacer.ts';
 import { Broker } from './pubsub/broker.ts';
 import { IndexCatalog } from './search/index-catalog.ts';
+import { SearchIndexes } from './search/search-indexes.ts';
 import { ExpiryClock, persistExpiryClock } from './time/expiry-clock.ts';
 import { RecordStore, type RecordStoreDeps } from './store/record-store.ts';
 import { plantedWriteSetBug } from './store/write-set-bugs.ts';
@@ -114,7 +115,7 @@ export async function composeNode(
   );
   assert(node.identity.actor === actor || entry === undefined, 'this disk belongs to another member');
   if (prepareFirst !== undefined) (await prepare(prepareFirst))();
-  for (const part of [parts.sweep, parts.collector, parts.flushCollector, parts.evictor, parts.feeds]) part.begin();
+  for (const part of [parts.sweep, parts.collector, parts.flushCollector, parts.evictor, parts.feeds, parts.search]) part.begin();
   return node;
 }
 
@@ -186,7 +187,7 @@ export async function composeNodeParts(
   const scheduler = new CommandScheduler(ports.clock, turnBudget);
   const keyLocks = new KeyLocks({ clock: ports.clock, expiryClock: clock, recordStore, scheduler });
   const expirer = new ExpiredValueTombstoneWriter(engine, recordStore, broker, keyLocks, ports.probe);
-  const backgroundWriter = new BackgroundWriter({ actor, buckets, engine, expirer });
+  const backgroundWriter = new BackgroundWriter({ actor, buckets, engine, expirer, running: recordStore.running });
   const sweep = new ExpirySweep({ ports, clock, engine, pacer, backgroundWriter });
   const collector = new PageGarbageCollector({
     ports,
@@ -212,6 +213,7 @@ export async function composeNodeParts(
   connectFlushMarks({ ports, engine, recordStore, stamps, flushCollector }, role);
   const feedDeps = { ports, buckets, clock, engine, pacer, recordStore, stamps, backgroundWriter, waiters, waits };
   const feeds = new ChangeFeeds({ ...feedDeps, random: ports.random.fork('feeds') });
+  const search = new SearchIndexes({ ...feedDeps, actor, limits, scheduler, indexes });
   const flushMarkWriter = new FlushMarkWriter({
     feeds,
     ports,
@@ -226,7 +228,7 @@ export async function composeNodeParts(
   });
   const [keyspace, uses] = [new Keyspace(recordStore), new MultiSlotUsageRecord(ports, buckets)];
   const store = { engine, recordStore, keyspace, keyLocks, stamps, clock, expirer, backgroundWriter, flushMarkWriter };
-  const background = { pacer, sweep, collector, flushCollector, evictor, feeds };
+  const background = { pacer, sweep, collector, flushCollector, evictor, feeds, search };
   const serving = { turnBudget, scheduler, workMemory, waiters, waits, broker, keyChanges, levels, uses, indexes };
   return { ...store, ...background, ...serving, ports, identity: { actor, boot }, limits, buckets, advice };
 }
@@ -372,9 +374,10 @@ async function standaloneForgetRule(
   // bytes. If any of those is needed, the value is left to background expiry, unless the disk is full.
   const hasEvents = (broker.eventClasses & EXPIRY_EVENT_FLAGS) !== 0;
   const keepsExpired = (hasEvents || keyChanges.isActive || engine.reportsLiveBytes) && !engine.isFull;
-  // Pending flush marks count the visible keys, and would not notice one that compaction drops. Nor would a feed.
-  const hasFeed = buckets.some(({ db }) => engine.valueCount(feedBucketOf(db)) > 0);
-  if (keepsExpired || engine.flushMarks.any || hasFeed) return { horizon, wallMs: 0 };
+  // Pending flush marks count the visible keys, and would not notice one that compaction drops. Nor would a feed,
+  // or the rows of a search index.
+  const isFollowed = buckets.some(({ db }) => engine.valueCount(feedBucketOf(db)) + engine.valueCount(rowBucketOf(db)) > 0);
+  if (keepsExpired || engine.flushMarks.any || isFollowed) return { horizon, wallMs: 0 };
   keyChanges.reset('expiry');
   return { horizon, wallMs };
 }

@@ -14,6 +14,7 @@ import type { ChangeFeeds } from './feed/change-feeds.ts';
 import type { Evictor } from './eviction/evictor.ts';
 import type { DefaultLevels } from './levels/default-levels.ts';
 import type { IndexCatalog } from './search/index-catalog.ts';
+import type { SearchIndexes } from './search/search-indexes.ts';
 import type { ExpirySweep } from './expiry/expiry-sweep.ts';
 import type { NodeLimits } from './limits.ts';
 import type { WorkMemory } from './memory/work-memory.ts';
@@ -75,6 +76,7 @@ export interface NodeParts {
   readonly evictor: Evictor;
   readonly levels: DefaultLevels;
   readonly indexes: IndexCatalog;
+  readonly search: SearchIndexes;
   readonly broker: Broker;
   readonly keyChanges: KeyChanges;
   readonly stamps: HybridTimestampSource;

@@ -63,6 +63,7 @@ import { type PageDeps, PageSources } from './scan/page-sources.ts';
 import { RingFeeds } from './feed/ring-feeds.ts';
 import { RingSnapshots } from './scan/ring-snapshots.ts';
 import { RingCount } from './scan/ring-count.ts';
+import { RingSearch } from './scan/ring-search.ts';
 import { RingNames } from './scan/ring-names.ts';
 import { RingScan } from './scan/ring-scan.ts';
 import { RecoveryStatus } from './membership/recovery-status.ts';
@@ -507,13 +508,14 @@ function ringView({ engine, feeds, identity, ports, recordStore, stamps }: NodeP
 function listingsOf(
   deps: PageDeps,
   random: Random,
-): Pick<RingParts, 'scans' | 'names' | 'snapshots' | 'keyCounts' | 'feeds'> {
+): Pick<RingParts, 'scans' | 'names' | 'snapshots' | 'keyCounts' | 'searches' | 'feeds'> {
   const sources = new PageSources(deps);
   return {
     scans: new RingScan(deps, sources),
     names: new RingNames(deps, sources),
     snapshots: new RingSnapshots({ ...deps, random: random.fork('listings') }, sources),
     keyCounts: new RingCount(deps, sources),
+    searches: new RingSearch(deps, sources, random.fork('searches')),
     feeds: new RingFeeds(deps, sources),
   };
 }

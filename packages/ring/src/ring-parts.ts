@@ -27,6 +27,7 @@ import { Router } from './routing/router.ts';
 import { ScriptBroadcast } from './routing/script-broadcast.ts';
 import type { RingFeeds } from './feed/ring-feeds.ts';
 import type { RingCount } from './scan/ring-count.ts';
+import type { RingSearch } from './scan/ring-search.ts';
 import type { RingSnapshots } from './scan/ring-snapshots.ts';
 import type { RingNames } from './scan/ring-names.ts';
 import type { RingScan } from './scan/ring-scan.ts';
@@ -100,6 +101,7 @@ export interface RingParts {
   readonly names: RingNames;
   readonly snapshots: RingSnapshots;
   readonly keyCounts: RingCount;
+  readonly searches: RingSearch;
   readonly feeds: RingFeeds;
   readonly reports: PeerDashboardReports;
   /** Starts replication and routing. `runner` executes the commands that are routed to this member. */

@@ -17,8 +17,6 @@ export const MAX_ROW_STEPS: number = 2 ** 25;
 export const MAX_SCORED_POSITIONS: number = 2 ** 20;
 /** Converting a word, tag or sort value to lower case cannot pause, and is slow unless it is ASCII. */
 export const MAX_FOLDED_BYTES: number = 1024 * 1024;
-/** A longer term is truncated, which only adds candidates. */
-export const MAX_TERM_BYTES = 128;
 
 /** Maximum size of a query or an expression. A parameter counts each time that it is used. */
 export const MAX_QUERY_BYTES: number = 1024 * 1024;

@@ -35,6 +35,7 @@ import { DiskReserve } from './disk-reserve.ts';
 import { keyRangeOfBlock } from './sstable/table-blocks.ts';
 import type { LiveKeyCounts } from './live-key-counts.ts';
 import { VersionSet } from './version/version-set.ts';
+import { TermIndex } from './term-index/term-index.ts';
 
 export interface EnginePorts extends LogPorts {
   readonly clock: Clock;
@@ -67,6 +68,7 @@ export interface EngineParts {
   readonly keyFilterLoader: KeyFilterLoader;
   readonly summaries: SummaryLoader;
   readonly keyIndex: KeyIndex;
+  readonly termIndex: TermIndex;
   readonly reserve: DiskReserve;
   readonly state: Map<number, number>;
   readonly counts: LiveKeyCounts;
@@ -141,6 +143,7 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
     keyFilterLoader: new KeyFilterLoader(context, compactor, lookup),
     summaries,
     keyIndex,
+    termIndex: new TermIndex(keyIndex, memtables, probe.planted('terms-miss-overwrite')),
     reserve: new DiskReserve(ports.disk, options, () => dataBytesOf(parts)),
     state,
     counts,
@@ -163,17 +166,19 @@ function onTableClosed(cache: BlockCache, keyIndex: KeyIndex, table: number): vo
   keyIndex.onTableClosed(table);
 }
 
-export function onPinnedBytesGrown({ compactor, keyIndex, versionSet }: EngineParts, listener: () => void): void {
+export function onPinnedBytesGrown(parts: EngineParts, listener: () => void): void {
+  const { compactor, keyIndex, termIndex, versionSet } = parts;
   versionSet.onFilterGrown(listener);
   compactor.jobs.onThreadStarted = listener;
   keyIndex.onGrown = listener;
+  termIndex.onGrown = listener;
 }
 
 /** The memory that the budget must leave to the parts other than the memtables and the caches. */
 export function pinnedBytesOf(parts: EngineParts): number {
   const { versionSet, summaries, keyIndex, expiries, compactor, lentBytes } = parts;
   const tableBytes = versionSet.pinnedBytes + summaries.reservedBytes + keyIndex.pinnedBytes + expiries.sizeBytes;
-  return tableBytes + compactor.jobs.threadBytes + lentBytes;
+  return tableBytes + parts.termIndex.sizeBytes + compactor.jobs.threadBytes + lentBytes;
 }
 
 /** The engine-wide Bloom filter keeps the memory that it has, and takes `minFilterBytes` at the first flush. */

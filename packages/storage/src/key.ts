@@ -26,7 +26,21 @@ export function collectionPageBucketOf(db: number): number {
 }
 
 export function isCollectionPageBucket(bucket: number): boolean {
-  return bucket >= FIRST_COLLECTION_PAGE_BUCKET && bucket < 2 * FIRST_COLLECTION_PAGE_BUCKET;
+  return bucket >= FIRST_COLLECTION_PAGE_BUCKET && bucket < FIRST_ROW_BUCKET;
+}
+
+/** The rows and build records of the search indexes of database `db` are in the bucket `FIRST_ROW_BUCKET + db`. */
+export const FIRST_ROW_BUCKET = 0x6000;
+
+/** The key of a row is longer than that of its document by this much. */
+export const ROW_KEY_EXTRA_BYTES = 10;
+
+export function rowBucketOf(db: number): number {
+  return FIRST_ROW_BUCKET + db;
+}
+
+export function isRowBucket(bucket: number): boolean {
+  return bucket >= FIRST_ROW_BUCKET && bucket < FIRST_TRANSACTION_BUCKET;
 }
 
 /** The intents and commit records of database `db` are stored in the bucket `FIRST_TRANSACTION_BUCKET + db`. */
@@ -71,10 +85,15 @@ export function isFeedBucket(bucket: number): boolean {
 
 /** Returns all buckets of a database, in ascending order. */
 export function bucketsOfDatabase(db: number): number[] {
-  return [db, collectionPageBucketOf(db), transactionBucketOf(db), flushMarkBucketOf(db), feedBucketOf(db)];
+  return [...dataBucketsOf(db), transactionBucketOf(db), flushMarkBucketOf(db), feedBucketOf(db)];
 }
 
-/** Whether the bucket holds the keys or the pages of a database. */
+/** Returns the buckets that count as a database's size, and that a flush empties. */
+export function dataBucketsOf(db: number): number[] {
+  return [db, collectionPageBucketOf(db), rowBucketOf(db)];
+}
+
+/** Whether the bucket holds the keys, the pages or the rows of a database. */
 export function isDataBucket(bucket: number): boolean {
   return bucket < FIRST_TRANSACTION_BUCKET;
 }
@@ -85,6 +104,7 @@ export function databaseOfBucket(bucket: number): number {
   if (isFeedBucket(bucket)) return bucket - FIRST_FEED_BUCKET;
   if (isFlushMarkBucket(bucket)) return bucket - FIRST_FLUSH_MARK_BUCKET;
   if (isTransactionBucket(bucket)) return bucket - FIRST_TRANSACTION_BUCKET;
+  if (isRowBucket(bucket)) return bucket - FIRST_ROW_BUCKET;
   return isCollectionPageBucket(bucket) ? bucket - FIRST_COLLECTION_PAGE_BUCKET : bucket;
 }
 

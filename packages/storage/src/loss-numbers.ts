@@ -2,14 +2,9 @@
  * Numbers the events after which acknowledged writes may be missing, so that a node knows whether it has renewed its
  * change feeds since the last one. A new number exceeds all stored ones, even if the log has lost some of them.
  */
-import { FORMAT_VERSION_WITH_FEEDS } from './commit-log/frame.ts';
+import { FORMAT_VERSION_OF_RELEASE_0_7, FORMAT_VERSION_WITH_FEEDS } from './commit-log/frame.ts';
 import type { EngineOptions } from './options.ts';
-import {
-  STATE_LAST_LOSS_AT_START,
-  STATE_LAST_LOSS_IN_RING,
-  STATE_LAST_LOSS_WITH_RENEWED_FEEDS,
-  STATE_SYNCS_PERIODICALLY,
-} from './state-variable-ids.ts';
+import { STATE_INDEX_ROWS_IN_DOUBT, STATE_LAST_LOSS_AT_START, STATE_LAST_LOSS_IN_RING, STATE_LAST_LOSS_WITH_RENEWED_FEEDS, STATE_SYNCS_PERIODICALLY } from './state-variable-ids.ts';
 
 const NUMBERED = [STATE_LAST_LOSS_AT_START, STATE_LAST_LOSS_IN_RING, STATE_LAST_LOSS_WITH_RENEWED_FEEDS];
 
@@ -33,6 +28,7 @@ export function recordLossAtStart(manifest: Map<number, number>, replayed: Map<n
   const number = nextLossNumber(replayed);
   for (const states of [manifest, replayed]) {
     if (isLoss && formatVersion >= FORMAT_VERSION_WITH_FEEDS) states.set(STATE_LAST_LOSS_AT_START, number);
+    if (salvage && formatVersion >= FORMAT_VERSION_OF_RELEASE_0_7) states.set(STATE_INDEX_ROWS_IN_DOUBT, 1);
     if (syncEveryMs > 0) states.set(STATE_SYNCS_PERIODICALLY, 1);
     else states.delete(STATE_SYNCS_PERIODICALLY);
   }

@@ -6,20 +6,14 @@ import { COLLECTION_RECORD_FORMAT_VERSION } from '@torc/base/record/codec';
 import { isSoleTombstone, winningSiblingType } from '@torc/base/record/encoded-record';
 import type { RecordPatchView } from '@torc/base/record/patch';
 import { STRING } from '@torc/base/record/value-type';
+import { slotGroupOf } from '@torc/base/position';
 import type { CommitLog } from './commit-log/commit-log.ts';
 import { encodeCopy } from './copy-entry.ts';
 import { KEY_COUNT_UNCHANGED } from './commit-log/entry.ts';
 import { FORMAT_VERSION_OF_RELEASE_0_7, FORMAT_VERSION_WITH_FEEDS } from './commit-log/frame.ts';
 import type { DirectoryFormat } from './directory-format.ts';
 import type { EngineParts } from './engine-parts.ts';
-import {
-  type EngineKey,
-  FIRST_COLLECTION_PAGE_BUCKET,
-  isFeedBucket,
-  isFlushMarkBucket,
-  KEY_PREFIX_BYTES,
-  readBucketFromKeyPrefix,
-} from './key.ts';
+import { databaseOfBucket, type EngineKey, FIRST_COLLECTION_PAGE_BUCKET, FIRST_ROW_BUCKET, isFeedBucket, isFlushMarkBucket, isRowBucket, KEY_PREFIX_BYTES, readBucketFromKeyPrefix } from './key.ts';
 import type { LiveBytesReporter } from './live-bytes.ts';
 import type { Memtable } from './memtable/memtable.ts';
 import {
@@ -92,7 +86,7 @@ export class PointWriter {
    */
   overwrite(key: EngineKey, from: DataView, end: number): boolean {
     this.#log.requireRunning();
-    if (this.#parts.dropping.any || isFlushMarkBucket(key.bucket)) return false;
+    if (this.#parts.dropping.any || (key.bucket >= FIRST_ROW_BUCKET && isObserved(key.bucket))) return false;
     if (!this.memtable.overwrite(key, from, end, this.#log.openBatch)) return false;
     if (this.#log.open.hasReplaceable) this.#log.open.forget();
     if (from.getUint8(key.end) === COLLECTION_RECORD_FORMAT_VERSION) this.#format.allowRecord(from, key.end);
@@ -114,7 +108,7 @@ export class PointWriter {
     const batch = this.#log.openBatch;
     const words = memtable.wordsOf(ref);
     if (words.getUint8(recordAt) === COLLECTION_RECORD_FORMAT_VERSION) this.#format.allowRecord(words, recordAt);
-    if (isFeedBucket(key.bucket)) this.#format.raise(FORMAT_VERSION_WITH_FEEDS);
+    if (key.bucket >= FIRST_ROW_BUCKET) this.#noteInternalRecord(ref, key, view);
     const concernsFlush = this.#flushMarks.any || isFlushMarkBucket(key.bucket);
     const stored = concernsFlush ? this.#noteForFlush(ref, key, view, change) : change;
     if (end - recordAt >= MIN_REPLACED_BYTES) this.#logLarge(ref, view, stored, concernsFlush);
@@ -136,6 +130,17 @@ export class PointWriter {
     const mayBeCached = view.from >= RECORD_FROM_RECORD_CACHE || view.from === RECORD_NOT_FOUND;
     if (mayBeCached && this.#parts.records.count > 0) this.#parts.records.remove(key, key.hash);
     this.liveBytes?.published(memtable, ref, key, change, oldBytes ?? view.end - view.start);
+  }
+
+  #noteInternalRecord(ref: number, key: EngineKey, view: RecordView): void {
+    const { bucket, position } = key;
+    const { termIndex } = this.#parts;
+    if (isFeedBucket(bucket)) this.#format.raise(FORMAT_VERSION_WITH_FEEDS);
+    else if (isFlushMarkBucket(bucket)) termIndex.listener?.marked(databaseOfBucket(bucket), slotGroupOf(position));
+    else if (isRowBucket(bucket)) {
+      this.#format.raise(FORMAT_VERSION_OF_RELEASE_0_7);
+      termIndex.onWrite(this.memtable, ref, key, ref === view.ref);
+    }
   }
 
   /**
@@ -216,4 +221,9 @@ export class PointWriter {
     this.liveBytes?.patched(memtable, patched, patch.sizeBytes);
     return true;
   }
+}
+
+/** Whether each write to the bucket must pass `PointWriter.publish`. */
+function isObserved(bucket: number): boolean {
+  return isRowBucket(bucket) || isFlushMarkBucket(bucket);
 }

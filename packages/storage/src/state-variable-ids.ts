@@ -63,6 +63,8 @@ export const STATE_LAST_LOSS_AT_START = 22;
 export const STATE_SYNCS_PERIODICALLY = 23;
 /** The number of the last loss after which the node has invalidated the cursors of all change feeds. */
 export const STATE_LAST_LOSS_WITH_RENEWED_FEEDS = 24;
+/** 1 from a salvage or a discarded block until the node has marked its search indexes for a new build. */
+export const STATE_INDEX_ROWS_IN_DOUBT = 25;
 /** The record of a member that was restored from a copy of its directory. All are 0 if there is none. */
 export const STATE_RESTORE_MS = 32;
 export const STATE_RESTORE_COPY_MS = 33;

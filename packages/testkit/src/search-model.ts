@@ -16,7 +16,7 @@ import type { Document, HashField } from '@torc/search/index/document';
 import { buildRow } from '@torc/search/index/row-builder';
 import { Row } from '@torc/search/index/row';
 import { coversKey, parseSchema, type Schema } from '@torc/search/index/schema';
-import { termsOfRow } from '@torc/search/index/terms';
+import { termsOfRow } from '@torc/base/row-terms';
 import type { Plan } from '@torc/search/query/plan';
 import { plansToCount, type Statistics } from '@torc/search/query/score';
 import { parseAggregate } from '@torc/search/requests/aggregate';

@@ -228,6 +228,11 @@ export const PLANTED_BUGS = [
   'feed-cursor-after-listing',
   'feed-cursor-saved-early',
   'feed-loses-wake-up',
+  'terms-miss-overwrite',
+  'search-misses-own-write',
+  'build-writes-stale-row',
+  'row-outlives-field',
+  'rows-overflow-append',
 ] as const;
 
 export type PlantedBug = (typeof PLANTED_BUGS)[number];

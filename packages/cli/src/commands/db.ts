@@ -7,6 +7,7 @@ import type { DatabaseStatus, ShardingLayout } from '@torc/server/status';
 import { shardingLayoutChangeProblems } from '@torc/server/health/database-text';
 import { EVICTION_POLICIES, MAX_BUDGET_BYTES } from '@torc/server/serve-defaults';
 import { parseDatabaseList } from '@torc/server/settings/database-list';
+import { escapeByteString } from '@torc/base/bytes';
 import { sendCommandToNode } from '../ask-node.ts';
 import { sendAdminCommandForJson, MembershipChangePoller } from '../membership-changes/ask-changes.ts';
 import {
@@ -200,7 +201,7 @@ function listText(all: readonly DatabaseStatus[]): string {
     ...shardingWarnings(all),
     ...shardingLayoutChangeProblems(all.filter(({ isClosed }) => isClosed).map(({ db }) => db)),
   ];
-  const sections = [affectedCommandsText, budgetsText, levelsText, keyIndexText, feedsText].map((text) => text(all));
+  const sections = [affectedCommandsText, budgetsText, levelsText, keyIndexText, searchIndexesText, feedsText].map((text) => text(all));
   return `${renderTable(rows)}\n${notes.join('\n')}\n${sections.join('')}`;
 }
 
@@ -224,6 +225,16 @@ function keyIndexText(all: readonly DatabaseStatus[]): string {
     return [{ DB: db, 'KEY INDEX': keyIndex.state, BUILT: built, SIZE: sizeCell(keyIndex.sizeBytes) }];
   });
   return rows.length === 0 ? '' : `\n${renderTable(rows)}\nEach node has its own key index. These are this node's.\n`;
+}
+
+function searchIndexesText(all: readonly DatabaseStatus[]): string {
+  const rows = all.flatMap(({ db, searchIndexes = [] }) =>
+    searchIndexes.map(({ name, progress }) => {
+      const built = numericCell(`${Math.floor(100 * progress)} %`);
+      return { DB: db, 'SEARCH INDEX': escapeByteString(name), BUILT: built };
+    }),
+  );
+  return rows.length === 0 ? '' : `\n${renderTable(rows)}\nBUILT covers the replicas on this node.\n`;
 }
 
 function feedsText(all: readonly DatabaseStatus[]): string {

@@ -1,41 +1,8 @@
 /** Formats the report of `torc inspect` on a manifest: its resulting state, and each edit. */
-import { databaseOfBucket, isFeedBucket, isFlushMarkBucket } from '@torc/storage/key';
+import { databaseOfBucket, isFeedBucket, isFlushMarkBucket, isRowBucket } from '@torc/storage/key';
 import type { ManifestContents, VersionEdit } from '@torc/storage/manifest/edit';
 import type { ManifestReport } from '@torc/storage/inspect/manifest-report';
-import {
-  STATE_VERSION_VECTOR_ACTOR_ID,
-  STATE_BOOT_COUNT,
-  STATE_CONFIRMED_EVICTION,
-  STATE_CONFIRMED_FUNCTIONS,
-  STATE_CONFIRMED_INDEXES,
-  STATE_CONFIRMED_LEVELS,
-  STATE_CONFIRMED_USERS,
-  STATE_MAX_PEER_HLC_STAMP,
-  STATE_FIRST_RETAINED_SEGMENT,
-  STATE_LAST_BACKUP_MS,
-  STATE_SHARDING_LAYOUT_SWITCH_PROGRESS,
-  STATE_HLC_STAMP_CEILING,
-  STATE_STORE_ID,
-  STATE_DATA_LOSS_MS,
-  STATE_DATA_LOSS_PARTITIONS,
-  STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS,
-  STATE_LAST_BOOT_THAT_RECORDED_DB_USE,
-  STATE_EXPIRY_CLOCK_MS,
-  STATE_RESTORE_MS,
-  STATE_RESTORE_COPY_MS,
-  STATE_RESTORE_HORIZON_MS,
-  STATE_RESTORE_EPOCH,
-  STATE_RESTORE_PLACEMENT_HASH,
-  STATE_RESTORE_DROPPED_INTENTS,
-  STATE_RESTORE_DROPPED_REPLICAS,
-  STATE_RESTORING_BACKUP_MS,
-  STATE_RESTORING_DATABASES,
-  STATE_RESTORING_SINCE_MS,
-  STATE_LAST_LOSS_IN_RING,
-  STATE_LAST_LOSS_WITH_RENEWED_FEEDS,
-  STATE_LAST_LOSS_AT_START,
-  STATE_SYNCS_PERIODICALLY,
-} from '@torc/storage/state-variable-ids';
+import { STATE_BOOT_COUNT, STATE_CONFIRMED_EVICTION, STATE_CONFIRMED_FUNCTIONS, STATE_CONFIRMED_INDEXES, STATE_CONFIRMED_LEVELS, STATE_CONFIRMED_USERS, STATE_DATA_LOSS_MS, STATE_DATA_LOSS_PARTITIONS, STATE_EXPIRY_CLOCK_MS, STATE_FIRST_RETAINED_SEGMENT, STATE_HLC_STAMP_CEILING, STATE_INDEX_ROWS_IN_DOUBT, STATE_LAST_BACKUP_MS, STATE_LAST_BOOT_THAT_RECORDED_DB_USE, STATE_LAST_LOSS_AT_START, STATE_LAST_LOSS_IN_RING, STATE_LAST_LOSS_WITH_RENEWED_FEEDS, STATE_MAX_PEER_HLC_STAMP, STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS, STATE_RESTORE_COPY_MS, STATE_RESTORE_DROPPED_INTENTS, STATE_RESTORE_DROPPED_REPLICAS, STATE_RESTORE_EPOCH, STATE_RESTORE_HORIZON_MS, STATE_RESTORE_MS, STATE_RESTORE_PLACEMENT_HASH, STATE_RESTORING_BACKUP_MS, STATE_RESTORING_DATABASES, STATE_RESTORING_SINCE_MS, STATE_SHARDING_LAYOUT_SWITCH_PROGRESS, STATE_STORE_ID, STATE_SYNCS_PERIODICALLY, STATE_VERSION_VECTOR_ACTOR_ID } from '@torc/storage/state-variable-ids';
 import { countWithNounText, renderTable, sizeCell, sizeText } from '../table.ts';
 import { colourText } from '../terminal.ts';
 
@@ -72,6 +39,7 @@ const STATE_TEXTS: ReadonlyMap<number, string> = new Map([
   [STATE_LAST_LOSS_AT_START, 'last possible loss found at a start'],
   [STATE_SYNCS_PERIODICALLY, 'started with --sync-every'],
   [STATE_LAST_LOSS_WITH_RENEWED_FEEDS, 'last loss with renewed feeds'],
+  [STATE_INDEX_ROWS_IN_DOUBT, 'search indexes need a new build'],
 ]);
 
 export function manifestText(report: ManifestReport): string {
@@ -104,6 +72,7 @@ function contentsLines({ tables, logFloor, nextTable, state, cleanEnd, counts }:
   );
   const values = [...counts].map(([bucket, count]) => {
     if (isFeedBucket(bucket)) return `${count} records of the change feed of database ${databaseOfBucket(bucket)}`;
+    if (isRowBucket(bucket)) return `${count} records of the search indexes of database ${databaseOfBucket(bucket)}`;
     if (isFlushMarkBucket(bucket)) return `${count} pending flush marks in database ${databaseOfBucket(bucket)}`;
     return `${count} in database ${bucket}`;
   });

@@ -1,5 +1,5 @@
 /**
- * Lists the keys under an index's prefixes. A key that exists throughout is listed exactly once, and no key twice.
+ * Lists the keys under an index's prefixes, for `FT.DROPINDEX DD`, which must also work during a build. A key that exists throughout is listed exactly once, and no key twice.
  *
  * The listing goes in name order, and starts the database's key index. If a node lacks that index, a scan of the whole
  * database finds the names that are still to come.
@@ -11,6 +11,7 @@ import type { ValueType } from '@torc/base/record/value-type';
 import type { KeyWalkOptions } from '@torc/node/store/key-walk';
 import { coversKey, type Schema } from '@torc/search/index/schema';
 import { nameRangeAfter, nameRangeOfPrefix } from '@torc/storage/key-index/name-range';
+import { TYPE_OF_SOURCE } from '@torc/node/search/stored-documents';
 import type { Call } from '../call.ts';
 import { abortCommand } from '../errors.ts';
 import { readNamePage } from '../keys/name-pages.ts';
@@ -18,7 +19,6 @@ import { errorReplyOfRejection } from '../render.ts';
 import { scanConsistencyLevelOf } from '../routing/levels.ts';
 import { MAX_RING_POSITION, PAGE_KEYS, scanRingKeys } from '../routing/ring-listing.ts';
 import type { SearchRun } from './search-run.ts';
-import { TYPE_OF_SOURCE } from './torc-documents.ts';
 
 /** A page may be empty, and may have keys of other types. */
 type PageVisitor = (keys: readonly Uint8Array[]) => Promise<void>;

@@ -1,28 +1,24 @@
 /** Reads the documents of given keys, a few requests at a time, and derives their rows. */
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
-import { JsonError, JsonLimitError } from '@torc/json/limits';
-import { minify } from '@torc/json/minify';
 import type { Steps } from '@torc/json/steps';
-import { quoted, refuse } from '@torc/search/errors';
 import type { Document, Location } from '@torc/search/index/document';
-import { PENDING_ROW, Row } from '@torc/search/index/row';
-import { buildRow, failedRow } from '@torc/search/index/row-builder';
+import type { Row } from '@torc/search/index/row';
+import { deriveRowForQuery } from '@torc/search/index/row-builder';
 import type { Schema } from '@torc/search/index/schema';
-import { MAX_DERIVED_ROW_BYTES } from '@torc/search/limits';
 import type { Command } from '../command.ts';
 import { groupKeysByHashRange, runOnKeys } from '../routing/key-commands.ts';
 import { bulkStringOf } from '../routing/reply-parsing.ts';
-import { forEachCoveredPage } from './covered-keys.ts';
 import type { SearchRun } from './search-run.ts';
-import { decodeDocuments, DOCUMENTS_REPLY_BYTES, type StoredDocument, torcDocuments } from './torc-documents.ts';
+import { decodeDocuments, DOCUMENTS_REPLY_BYTES, torcDocuments } from './torc-documents.ts';
 
 /** Together with the size of a reply, these bound the documents in memory. */
 const KEYS_PER_REQUEST = 128;
 const REQUESTS_AT_ONCE = 8;
 
-export interface IndexedDocument extends StoredDocument {
+interface IndexedDocument {
   readonly name: string;
+  readonly document: Document;
   readonly row: Row;
 }
 
@@ -44,11 +40,6 @@ export class DocumentReader {
     this.#schema = schema;
     this.#selection = [schema.source, ...new Set(locations.map(({ text }) => text))].map(latin1Bytes);
     this.#requestsAtOnce = run.call.ringHost === undefined ? 1 : REQUESTS_AT_ONCE;
-  }
-
-  /** Visits each document under the schema's prefixes once. */
-  readAll(visit: DocumentVisitor): Promise<void> {
-    return forEachCoveredPage(this.#run, this.#schema, (keys) => this.read(keys, visit));
   }
 
   /** Visits the documents in no order. It skips a key that is missing, or has another type. */
@@ -91,30 +82,9 @@ export class DocumentReader {
       count += 1;
       if (stored === undefined) continue;
       const name = latin1Text(key);
-      const document = this.#schema.source === 'JSONSTRING' ? yield* canonical(name, stored.document) : stored.document;
-      const row =
-        document === undefined ? failedRow(0) : yield* buildRow(this.#schema, document, MAX_DERIVED_ROW_BYTES);
-      if (row === PENDING_ROW) refuse(`the indexed fields of ${quoted(name)} exceed ${MAX_DERIVED_ROW_BYTES} bytes`);
-      visit({
-        name,
-        stamp: stored.stamp,
-        document: document ?? stored.document,
-        sizeBytes: stored.sizeBytes,
-        row: new Row(row),
-      });
+      visit({ name, ...(yield* deriveRowForQuery(this.#schema, name, stored)) });
       yield;
     }
     return count;
-  }
-}
-
-/** Returns `undefined` for a string that is not JSON. One beyond a limit may be a match, so it fails the search. */
-function* canonical(name: string, document: Document): Steps<Document | undefined> {
-  try {
-    return 'json' in document ? { ...document, json: (yield* minify(document.json)).bytes } : document;
-  } catch (error) {
-    if (error instanceof JsonLimitError) refuse(`the string ${quoted(name)} cannot be searched: ${error.message}`);
-    if (!(error instanceof JsonError)) throw error;
-    return undefined;
   }
 }

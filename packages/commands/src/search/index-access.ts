@@ -31,6 +31,8 @@ export interface SearchCall {
 export interface OpenIndex {
   readonly definition: IndexDefinition;
   readonly schema: Schema;
+  /** The reply if the index turns out to have been dropped. */
+  readonly missingError: string;
 }
 
 type Declaration = Pick<CommandTableRow, 'name' | 'summary' | 'syntax' | 'complexity' | 'writes' | 'categories'>;
@@ -81,7 +83,7 @@ export async function openIndex(search: SearchCall, missingError: string): Promi
   const definition = indexes.find(call.db, name) ?? abortCommand(missingError);
   const schema = parseSchema(definition.args);
   requireAccess(search, schema, KEY_READ_PERMISSION);
-  return { definition, schema };
+  return { definition, schema, missingError };
 }
 
 export async function refreshIndexes({ node }: Call): Promise<void> {

@@ -15,7 +15,6 @@ import { runOnKeys } from '../routing/key-commands.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { forEachCoveredPage } from './covered-keys.ts';
 import { DocumentReader } from './document-reader.ts';
-import { countDocuments } from './document-scan.ts';
 import {
   abortOnQuorumFailure,
   defineSearchCommand,
@@ -24,6 +23,7 @@ import {
   renderingErrors,
   requireAccess,
 } from './index-access.ts';
+import { IndexTasks } from './index-tasks.ts';
 import { SearchRun } from './search-run.ts';
 
 const DELETES_AT_ONCE = 256;
@@ -58,6 +58,7 @@ export function restoreIndex(call: Call, index: NewIndex): Promise<ReplyRenderer
 async function create(call: Call, index: NewIndex, mayReplace: boolean): Promise<ReplyRenderer> {
   const obstacle = await awaitRingFormats(call, 'search');
   if (obstacle !== undefined) abortCommand(obstacle);
+  if (!call.node.search.areAllowed) abortCommand('ERR a ring with more than 1024 partitions cannot have search indexes');
   const id = 1 + Math.floor(call.server.random() * (Number.MAX_SAFE_INTEGER - 1));
   const failure = await call.node.indexes.create({ ...index, id }, mayReplace);
   if (failure === 'exists') abortCommand(INDEX_EXISTS);
@@ -119,15 +120,15 @@ function deleteDocuments(run: SearchRun, schema: Schema): Promise<void> {
 const ftInfo = defineSearchCommand(
   {
     name: 'ft.info',
-    summary: 'Describes an index, and counts its documents.',
-    complexity: 'O(N) with N documents under the prefixes',
+    summary: 'Describes an index and the progress of its build, and counts its documents.',
+    complexity: 'O(N) with N documents in the index',
     syntax: 'index',
   },
   async (search) => {
-    const { schema } = await openIndex(search, UNKNOWN_INDEX);
+    const index = await openIndex(search, UNKNOWN_INDEX);
     const run = new SearchRun(search.call);
-    const counts = await run.within(() => countDocuments(run, schema));
-    return (reply) => writeInfoReply(reply, search.name, schema, counts);
+    const counts = await run.within(() => new IndexTasks(run, index, 'search', []).count());
+    return (reply) => writeInfoReply(reply, search.name, index.schema, counts, counts.builtShare);
   },
 );
 

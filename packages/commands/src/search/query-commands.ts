@@ -1,4 +1,4 @@
-/** FT.SEARCH and FT.AGGREGATE. Both run on the client's node (`docs/internals/search.md`). */
+/** FT.SEARCH and FT.AGGREGATE. The client's node merges the results from the nodes with the rows (`docs/internals/search.md`). */
 import { latin1Bytes } from '@torc/base/bytes';
 import type { Steps } from '@torc/json/steps';
 import { noSuchIndex } from '@torc/search/errors';
@@ -12,14 +12,14 @@ import { type ReplyRenderer, withReplyMemoryAccounting } from '../render.ts';
 import { PAGE_KEYS } from '../routing/ring-listing.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { DocumentReader } from './document-reader.ts';
-import { scanIndex } from './document-scan.ts';
 import { defineSearchCommand, openIndex } from './index-access.ts';
+import { IndexTasks } from './index-tasks.ts';
 import { SearchRun } from './search-run.ts';
 
 /** The results that a scan keeps in reserve, to replace winners that no longer match when they are read. */
 const FIRST_SPARE_COUNT = 16;
 
-const COMPLEXITY = 'O(N) with N documents under the prefixes';
+const COMPLEXITY = 'O(N) with N matching documents';
 const COMMON_OPTIONS =
   '[VERBATIM] [SCORER <BM25STD | TFIDF>] [TIMEOUT milliseconds:integer] [PARAMS {count:integer {name value} ...}] [DIALECT dialect:integer]';
 const LIMIT = '[LIMIT {offset:integer count:integer}]';
@@ -32,19 +32,18 @@ const ftSearch = defineSearchCommand(
     syntax: `index query [NOCONTENT] [WITHSCORES] [WITHSORTKEYS] [RETURN {count:integer field ...}] [SORTBY {field [ASC | DESC]}] ${LIMIT} ${COMMON_OPTIONS}`,
   },
   async (search) => {
-    const { schema } = await openIndex(search, noSuchIndex(search.name));
-    const request = parseSearch(schema, search.args);
+    const index = await openIndex(search, noSuchIndex(search.name));
+    const request = parseSearch(index.schema, search.args);
     const run = new SearchRun(search.call, request.timeoutMs);
-    return run.within(() => runSearch(run, request));
+    return run.within(() => runSearch(run, new IndexTasks(run, index, 'search', search.args), request));
   },
 );
 
-async function runSearch(run: SearchRun, request: SearchRequest): Promise<ReplyRenderer> {
+async function runSearch(run: SearchRun, tasks: IndexTasks, request: SearchRequest): Promise<ReplyRenderer> {
   const { pipeline } = request;
   // Each further scan has more spares, and the time limit ends them.
   for (let spareCount = FIRST_SPARE_COUNT; ; spareCount *= 4) {
-    const scanned = await scanIndex(run, pipeline, spareCount);
-    const partials = scanned.map(({ count, records }) => ({ count, records: [...records] }));
+    const partials = await tasks.scan(pipeline, spareCount);
     const hasAllMatches = partials.every(({ count, records }) => count === records.length);
     const winners = new Winners(run, request);
     while (hasAllMatches || winners.rejected.size <= spareCount) {
@@ -105,16 +104,16 @@ const ftAggregate = defineSearchCommand(
     syntax: `index query [ADDSCORES] [LOAD {count field ...}] [GROUPBY {count:integer property ... [REDUCE {function count:integer [property] [AS name]}] ...}] [APPLY {expression AS name}] [FILTER expression] [SORTBY {count:integer {property [ASC | DESC]} ... [MAX max:integer]}] ${LIMIT} ${COMMON_OPTIONS}`,
   },
   async (search) => {
-    const { schema } = await openIndex(search, noSuchIndex(search.name));
-    const request = parseAggregate(schema, search.args);
+    const index = await openIndex(search, noSuchIndex(search.name));
+    const request = parseAggregate(index.schema, search.args);
     const run = new SearchRun(search.call, request.timeoutMs);
-    return run.within(() => runAggregation(run, request));
+    return run.within(() => runAggregation(run, new IndexTasks(run, index, 'aggregate', search.args), request));
   },
 );
 
-async function runAggregation(run: SearchRun, request: AggregateRequest): Promise<ReplyRenderer> {
+async function runAggregation(run: SearchRun, tasks: IndexTasks, request: AggregateRequest): Promise<ReplyRenderer> {
   const { pipeline } = request;
-  const results = await run.steps(mergePartials(pipeline, await scanIndex(run, pipeline)));
+  const results = await run.steps(mergePartials(pipeline, await tasks.scan(pipeline)));
   return render(run, (reply) => writeAggregateReply(reply, request, results));
 }
 

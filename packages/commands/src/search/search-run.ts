@@ -1,17 +1,13 @@
 /**
  * The work of one search command on the client's node. It runs in slices, and ends at its time limit or when its client
- * leaves. The slices of all searches share the scheduler's queue, so only a few of them run in one event-loop turn.
+ * leaves.
  */
-import { waitIn } from '@torc/node/scheduling/waiting-command';
+import { type SlicedWork, slicesOfSearch } from '@torc/node/search/sliced-work';
 import type { Steps } from '@torc/json/steps';
 import { MAX_TIMEOUT_MS } from '@torc/search/limits';
 import type { Call } from '../call.ts';
 import { abortCommand, CommandAborted } from '../errors.ts';
 import { admitSearch } from './admission.ts';
-
-/** A slice ends after this time, or after this many steps, which the simulator can reproduce. */
-const SLICE_MS = 1;
-const SLICE_STEPS = 1024;
 
 const CLIENT_LEFT = 'STOPPED the connection is closing or the node is stopping';
 
@@ -19,15 +15,14 @@ export class SearchRun {
   readonly call: Call;
   readonly #timeoutMs: number;
   readonly #endMs: number;
-  #sliceEndMs = 0;
-  #sliceSteps = 0;
+  readonly #slices: SlicedWork;
   #isOver = false;
 
   constructor(call: Call, timeoutMs: number = MAX_TIMEOUT_MS) {
     this.call = call;
     this.#timeoutMs = timeoutMs;
     this.#endMs = call.server.clock.monotonicMs() + timeoutMs;
-    this.#beginSlice();
+    this.#slices = slicesOfSearch(call.server.clock, call.node.scheduler, () => this.check());
   }
 
   /**
@@ -62,28 +57,8 @@ export class SearchRun {
   }
 
   /** Runs a generator to its end. */
-  async steps<Result>(steps: Steps<Result>): Promise<Result> {
-    const { clock } = this.call.server;
-    for (;;) {
-      this.#sliceSteps += 1;
-      if (this.#sliceSteps > SLICE_STEPS || clock.monotonicMs() >= this.#sliceEndMs) await this.#pause();
-      const step = steps.next();
-      if (step.done === true) return step.value;
-    }
-  }
-
-  async #pause(): Promise<void> {
-    const { scheduler } = this.call.node;
-    await new Promise<void>((resolve) => {
-      scheduler.newCommand().wait(waitIn(scheduler.nextTurn, undefined)).onResume = resolve;
-    });
-    this.check();
-    this.#beginSlice();
-  }
-
-  #beginSlice(): void {
-    this.#sliceEndMs = this.call.server.clock.monotonicMs() + SLICE_MS;
-    this.#sliceSteps = 0;
+  steps<Result>(steps: Steps<Result>): Promise<Result> {
+    return this.#slices.steps(steps);
   }
 
   #timeoutError(): CommandAborted {

@@ -1,24 +1,25 @@
 /**
- * TORC.DOCUMENTS, with which a search reads hashes, JSON documents or strings. It counts neither as a hit nor as an
+ * TORC.DOCUMENTS, with which a search reads the hashes, JSON documents or strings that it returns. It counts neither as a hit nor as an
  * access for eviction. Its reply is one string, which ends early once it is large:
  *
- *     reply   = (0x00 | 0x01 stamp:f64 content)*     one for each of the first keys; 0x00 if it is no such document
+ *     reply   = (0x00 | 0x01 content)*     one for each of the first keys; 0x00 if it is no such document
  *     content = size:varint (bytes | (text text)*)   a hash has names and values
  *     text    = size:varint bytes
  */
 import { ByteReader } from '@torc/base/byte-reader';
 import { ByteWriter } from '@torc/base/byte-writer';
 import { latin1Text } from '@torc/base/bytes';
-import { HASH, JSON_DOCUMENT, PAGED_STRING, STRING, type ValueType, visibleTypeOf } from '@torc/base/record/value-type';
+import { JSON_DOCUMENT, PAGED_STRING, STRING, type ValueType, visibleTypeOf } from '@torc/base/record/value-type';
 import type { Hash } from '@torc/collections/types/hash';
 import { readDocumentText } from '@torc/collections/types/json-document';
 import { type Document, type HashField, type Source, SOURCES } from '@torc/search/index/document';
 import { ReplyTooLong } from '@torc/wire/resp/reply-buffer';
+import { TYPE_OF_SOURCE } from '@torc/node/search/stored-documents';
 import { SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { argBytes, openCollectionOfAnyType } from '../collection-access.ts';
 import { hashFromCollection, liveFields } from '../hashes/hash-access.ts';
-import { lastWriteStampOfKey, readKey } from '../key-access.ts';
+import { readKey } from '../key-access.ts';
 import { type TimeSlicedSteps, timeSlicedCommandHandler } from '../slicing/sliced.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
 import type { CommandTableRow } from '../table/row.ts';
@@ -26,16 +27,6 @@ import { openPagedString, readPagedStringInSteps } from '../values/paged-string-
 
 /** The reply ends with the document that takes it past this size. */
 export const DOCUMENTS_REPLY_BYTES: number = 512 * 1024;
-
-export const TYPE_OF_SOURCE: Readonly<Record<Source, ValueType>> = { HASH, JSON: JSON_DOCUMENT, JSONSTRING: STRING };
-
-export interface StoredDocument {
-  /** Orders the documents by their last write. */
-  readonly stamp: number;
-  /** The `json` of a string is as it was stored, so it may be neither canonical nor valid. */
-  readonly document: Document;
-  readonly sizeBytes: number;
-}
 
 export const torcDocuments: CommandTableRow = {
   name: 'torc.documents',
@@ -56,14 +47,10 @@ export const torcDocuments: CommandTableRow = {
     const out = new ByteWriter(4096);
     const pace = new YieldPacer();
     for (let arg = 2; arg < sourceAt && out.end < DOCUMENTS_REPLY_BYTES; arg += 1) {
-      const stamp = lastWriteStampOfKey(call, arg);
       const content = yield* contentOf(call, arg, TYPE_OF_SOURCE[source], sourceAt + 1);
       const before = out.end;
       out.u8(Number(content !== undefined));
-      if (content !== undefined) {
-        out.f64(stamp);
-        writeText(out, content);
-      }
+      if (content !== undefined) writeText(out, content);
       if (pace.shouldYield(out.end - before)) yield;
     }
     reply.bulk(out.bytes, 0, out.end);
@@ -114,17 +101,14 @@ function writeText(out: ByteWriter, text: Uint8Array): void {
 }
 
 /** Decodes the reply's string. Each document has its own bytes, so keeping one does not keep the reply. */
-export function* decodeDocuments(bytes: Uint8Array, source: Source): Generator<StoredDocument | undefined, void, void> {
+export function* decodeDocuments(bytes: Uint8Array, source: Source): Generator<Document | undefined, void, void> {
   const reader = new ByteReader('documents', bytes);
   while (!reader.isDone) {
     if (reader.u8() === 0) yield undefined;
     else {
-      const stamp = reader.f64();
       const content = new Uint8Array(reader.raw(reader.varint()));
-      // No row is stored, so nothing depends on expiry times.
-      const document =
-        source === 'HASH' ? { fields: decodeFields(content), expiresAtMs: 0 } : { json: content, expiresAtMs: 0 };
-      yield { stamp, document, sizeBytes: content.length };
+      // Its row is not stored, so nothing depends on expiry times.
+      yield source === 'HASH' ? { fields: decodeFields(content), expiresAtMs: 0 } : { json: content, expiresAtMs: 0 };
     }
   }
 }

@@ -1,7 +1,7 @@
 /** Measures what one node stores in each database. It reads nothing from disk. */
 import { estimateRangeBytes, estimateSmallRangeBytes } from '@torc/storage/compaction/range-size';
 import type { Engine } from '@torc/storage/engine';
-import { bucketsOfDatabase, collectionPageBucketOf, keyRangeOfBucket } from '@torc/storage/key';
+import { bucketsOfDatabase, dataBucketsOf, keyRangeOfBucket } from '@torc/storage/key';
 import { type BucketSize, estimateBucketSizes } from '@torc/storage/memtable/bucket-sizes';
 import type { NodeDatabaseStats } from '@torc/wire/peer/database-messages';
 
@@ -46,10 +46,6 @@ function bucketBytes(engine: Engine, bucket: number, memtables: readonly Readonl
   const flushedCount = Math.max(0, engine.valueCount(bucket) - sumOf(unflushed, ({ keys }) => keys));
   const tableBytes = estimateRangeBytes(runs, keyRangeOfBucket(bucket)) || estimateSmallRangeBytes(runs, flushedCount);
   return Math.round(tableBytes + sumOf(unflushed, ({ bytes }) => bytes));
-}
-
-function dataBucketsOf(db: number): number[] {
-  return [db, collectionPageBucketOf(db)];
 }
 
 function sumOf<T>(items: readonly T[], amountOf: (item: T) => number): number {

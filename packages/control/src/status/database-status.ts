@@ -20,6 +20,7 @@ import { pendingMembersOf } from './pending-settings.ts';
 export { SHARDING_LAYOUTS, type ShardingLayout } from '@torc/cluster/topology/database-layout';
 export { placementClassIndexOf, indexInPlacementClass } from '@torc/cluster/ring/partition-number';
 export { UNSHARDED_PLACEMENT_CLASS } from '@torc/cluster/topology/topology';
+import type { SearchIndexStatus } from '@torc/node/search/search-indexes';
 
 export interface DatabaseStatus {
   readonly db: number;
@@ -43,6 +44,8 @@ export interface DatabaseStatus {
   readonly levels?: Partial<Levels>;
   /** The database's key index on the node that was asked. Absent if it has none. */
   readonly keyIndex?: Pick<KeyIndexStatus, 'state' | 'sizeBytes' | 'progress'>;
+  /** The builds of the database's search indexes on the node that was asked. Absent if it stores none. */
+  readonly searchIndexes?: readonly SearchIndexStatus[];
   /** Only in `TORC.DB LIST`. Absent if the database has no change feed, or if one of its leaders has not answered. */
   readonly feed?: FeedStatus;
   /** The members that have not confirmed the database's current levels or budget. Absent if there are none. */
@@ -135,11 +138,13 @@ export function standaloneDatabases(node: TorcNode): DatabaseStatus[] {
   });
 }
 
-function settingsOf(node: TorcNode, db: number): Pick<DatabaseStatus, 'cache' | 'levels' | 'keyIndex'> {
+function settingsOf(node: TorcNode, db: number): Pick<DatabaseStatus, 'cache' | 'levels' | 'keyIndex' | 'searchIndexes'> {
   const cache = node.evictor.status().budgets.find((budget) => budget.db === db);
   const levels = node.levels.ofDatabase(db);
   const index = node.engine.parts.keyIndex.status().find((one) => one.db === db);
+  const searchIndexes = node.search.status(db);
   return {
+    ...(searchIndexes.length > 0 && { searchIndexes }),
     ...(cache && { cache: { maxBytes: cache.maxBytes, policy: cache.policy, liveBytes: cache.liveBytes } }),
     ...(Object.keys(levels).length > 0 && { levels }),
     ...(index && { keyIndex: { state: index.state, sizeBytes: index.sizeBytes, progress: index.progress } }),

@@ -1,6 +1,6 @@
 /** Estimates how much of a node's tables and log is not live data. Reads nothing from the disk. */
 import { estimateLiveBytes, estimateRangeBytes } from '@torc/storage/compaction/range-size';
-import { collectionPageBucketOf, keyRangeOfBucket } from '@torc/storage/key';
+import { dataBucketsOf, keyRangeOfBucket } from '@torc/storage/key';
 import { sumTableMeta } from '@torc/storage/version/version';
 import { TOMBSTONE_BYTES } from '@torc/node/eviction/disk-guard';
 import type { TorcNode } from '@torc/node/node';
@@ -23,7 +23,7 @@ export function storedOverheadOf(node: TorcNode): StoredOverhead {
   const flushedBytes = buckets
     .map(({ db }) => db)
     .filter((db) => engine.flushMarks.has(db) || engine.keyCount(db) === 0)
-    .flatMap((db) => [db, collectionPageBucketOf(db)])
+    .flatMap(dataBucketsOf)
     .reduce((sum, bucket) => sum + estimateRangeBytes(runs, keyRangeOfBucket(bucket)), 0);
   return {
     garbageBytes: Math.max(engine.reclaimer.garbageBytes, droppedBytes + flushedBytes),

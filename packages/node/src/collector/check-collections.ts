@@ -27,7 +27,7 @@ import {
 import type { Engine } from '@torc/storage/engine';
 import { hideFlushedRecords } from '@torc/storage/flush-marks/hiding-cursor';
 import { PendingMarks } from '@torc/storage/flush-marks/pending-marks';
-import { databaseOfBucket, EngineKey, FIRST_COLLECTION_PAGE_BUCKET, keyRangeOfBucket } from '@torc/storage/key';
+import { databaseOfBucket, EngineKey, FIRST_ROW_BUCKET, keyRangeOfBucket } from '@torc/storage/key';
 import { cursorOverCurrentData } from '@torc/storage/read/snapshot';
 import { CollectionStore, type PageReader } from '../store/collections/collection-store.ts';
 import { isCollectionValueType } from '../store/collections/garbage-queue.ts';
@@ -83,7 +83,7 @@ class Check implements PageReader {
 
   run(): CollectionIntegrityReport {
     const cursor = this.#records.open();
-    const end = keyRangeOfBucket(2 * FIRST_COLLECTION_PAGE_BUCKET).from;
+    const end = keyRangeOfBucket(FIRST_ROW_BUCKET).from;
     const key = new EngineKey();
     let more = this.#move(cursor, () => cursor.seek(end, 0, 0));
     for (; more && isCursorKeyBelowUpperBound(cursor, end); more = this.#move(cursor, () => cursor.next())) {

@@ -1,6 +1,6 @@
 /**
  * Frees the records that flush marks hide, on a standalone node and on the leaders of a ring
- * (`docs/internals/flushes.md`). A *pass* walks a database's keys in one partition, and then its pages.
+ * (`docs/internals/flushes.md`). A *pass* walks a database's keys in one partition, and then its pages and rows.
  *
  * 1. A hidden record becomes a tombstone. Reads cannot tell the two apart, so no lock is checked and no write is
  *    signalled. While all replicas are caught up, it is the absent record, which compaction may purge at once.
@@ -17,13 +17,7 @@ import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { copyToSlab } from '@torc/base/slab';
 import { runInBackground } from '@torc/storage/background-errors';
 import { POSITIONS_PER_SLOT_GROUP, type SlotGroupRange, slotGroupsOfPart } from '@torc/storage/flush-marks/mark';
-import {
-  collectionPageBucketOf,
-  compareKeys,
-  EngineKey,
-  type KeyRange,
-  keyRangeOfRingPositions,
-} from '@torc/storage/key';
+import { compareKeys, dataBucketsOf, EngineKey, type KeyRange, keyRangeOfRingPositions } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { RecordWalk } from '../store/record-walk.ts';
 import { sleep } from '../time/sleep.ts';
@@ -152,7 +146,7 @@ export class FlushedRecordCollector {
       if (earlier.ranges.length > 0 || this.#mayFinish(earlier)) return earlier;
       if (earlier.stamp === stamp && ports.clock.monotonicMs() < (earlier.retryAtMs ?? 0)) return undefined;
     }
-    const ranges = [db, collectionPageBucketOf(db)].map((bucket) => keyRangeOfRingPositions(bucket, first, last));
+    const ranges = dataBucketsOf(db).map((bucket) => keyRangeOfRingPositions(bucket, first, last));
     const pass = { groups, partition, term, stamp, refusedBatches, ranges, retryAtMs: undefined };
     this.#passes.set(nameOf(groups), pass);
     return pass;

@@ -10,7 +10,7 @@ import { runInBackground } from '@torc/storage/background-errors';
 import { minGarbageBytesToReclaim } from '@torc/storage/background/space-budget';
 import { uncompressedTableBytes } from '@torc/storage/compaction/overwritten-bytes';
 import { estimateLiveBytes, estimateRangeBytes } from '@torc/storage/compaction/range-size';
-import { collectionPageBucketOf, type KeyRange, keyRangeOfBucket } from '@torc/storage/key';
+import { dataBucketsOf, type KeyRange, keyRangeOfBucket } from '@torc/storage/key';
 import type { SortedRun } from '@torc/storage/version/version';
 import { freeDiskBytesOf } from '../free-bytes.ts';
 import type { EvictionParts } from './eviction-parts.ts';
@@ -71,7 +71,7 @@ export class DiskGuard {
 
   /** Sets the guarded databases, in ascending order. */
   guard(databases: readonly number[]): void {
-    const buckets = [...databases, ...databases.map(collectionPageBucketOf)];
+    const buckets = databases.flatMap(dataBucketsOf);
     const firsts = buckets.filter((bucket) => !buckets.includes(bucket - 1));
     const lasts = buckets.filter((bucket) => !buckets.includes(bucket + 1));
     this.#ranges = firsts.map((first, at) => enclosingKeyRangeOf([first, lasts[at] ?? first].map(keyRangeOfBucket)));

@@ -9,7 +9,7 @@
 import { DamageError, DiskError } from '@torc/base/errors';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { estimateRangeBytes } from '@torc/storage/compaction/range-size';
-import { collectionPageBucketOf, type KeyRange, keyRangeOfRingPositions } from '@torc/storage/key';
+import { dataBucketsOf, type KeyRange, keyRangeOfRingPositions } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import type { EvictionParts } from './eviction-parts.ts';
 import { BACKGROUND_SLICE_MS } from '../pacing/background-work-pacer.ts';
@@ -99,7 +99,7 @@ export class SizeCensus {
   async #step({ db }: MeteredDatabase, shards: readonly Shard[], kind: 'expiry' | 'daily-repair'): Promise<void> {
     const { engine } = this.#deps;
     const sample = this.#samples.getOrInsert(db, { liveBytes: 0, tableBytes: 0, positions: 0 });
-    const isEmpty = (): boolean => engine.valueCount(db) + engine.valueCount(collectionPageBucketOf(db)) === 0;
+    const isEmpty = (): boolean => dataBucketsOf(db).every((bucket) => engine.valueCount(bucket) === 0);
     // Taking the snapshot can roll back a log batch, which restarts all counts, so claim the pieces afterwards.
     const snapshot = isEmpty() ? undefined : engine.snapshots.take();
     try {
@@ -217,5 +217,5 @@ function claimEmpty(shard: Shard): Piece {
 }
 
 function rangesOf(db: number, from: number, to: number): KeyRange[] {
-  return [db, collectionPageBucketOf(db)].map((bucket) => keyRangeOfRingPositions(bucket, from, to - 1));
+  return dataBucketsOf(db).map((bucket) => keyRangeOfRingPositions(bucket, from, to - 1));
 }

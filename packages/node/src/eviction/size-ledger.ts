@@ -8,7 +8,7 @@
  * 3. The pages of an evicted collection are subtracted at once, although the page collector frees them only later.
  */
 import { partitionOf } from '@torc/base/position';
-import { databaseOfBucket, isDataBucket } from '@torc/storage/key';
+import { databaseOfBucket, isCollectionPageBucket, isDataBucket } from '@torc/storage/key';
 import type { ShardSize } from '@torc/wire/peer/eviction-messages';
 import { type Budget, evicts, isVolatile } from './budget.ts';
 import type { WriteScope } from '../store/background-writer.ts';
@@ -185,7 +185,7 @@ export class SizeLedger {
       shard.isBarren = false;
       shard.hasCandidate = true;
     }
-    if (deltaBytes >= 0 || bucket === shard.db || shard.evictedPageBytes === 0) return this.add(shard, deltaBytes);
+    if (deltaBytes >= 0 || shard.evictedPageBytes === 0 || !isCollectionPageBucket(bucket)) return this.add(shard, deltaBytes);
     // A page was freed. If it belonged to an evicted collection, `discountPages` has already subtracted it.
     const settledBytes = Math.min(shard.evictedPageBytes, -deltaBytes);
     shard.evictedPageBytes -= settledBytes;

@@ -1,5 +1,5 @@
 /**
- * The search indexes that this node knows. Their definitions are a shared document, and opaque to this package.
+ * The search indexes that this node knows. Their definitions are a shared document.
  *
  * 1. A change is durable before it takes effect, and succeeds only if a majority of the ring has stored it.
  * 2. A change begins by reading a majority, so it is checked against every change that has succeeded before.

@@ -16,6 +16,7 @@ import { collectionPageBucketOf, type EngineKey, type KeyRange, keyRangeOfBucket
 import type { Bucket } from '../bucket.ts';
 import { persistExpiryClock } from '../time/expiry-clock.ts';
 import type { ExpiredValueTombstoneWriter } from './expired-value-tombstone-writer.ts';
+import type { RunningCommand } from './running-command.ts';
 
 /** An immutable division of the databases into partitions. See `replication/partitions.ts`. */
 export interface PartitionLayout {
@@ -56,6 +57,7 @@ interface BackgroundWriterDeps {
   readonly buckets: readonly Bucket[];
   readonly engine: Engine;
   readonly expirer: ExpiredValueTombstoneWriter;
+  readonly running: Pick<RunningCommand, 'writeRows'>;
 }
 
 export class BackgroundWriter {
@@ -89,7 +91,7 @@ export class BackgroundWriter {
   }
 }
 
-function standaloneScope({ actor, buckets, engine }: BackgroundWriterDeps): WritableScope {
+function standaloneScope({ actor, buckets, engine, running }: BackgroundWriterDeps): WritableScope {
   const databases = buckets.map(({ db }) => db);
   const term = {};
   return {
@@ -111,6 +113,8 @@ function standaloneScope({ actor, buckets, engine }: BackgroundWriterDeps): Writ
     confirmTime: async (ownMs) => ((await persistExpiryClock(engine, ownMs)) ? ownMs : 0),
     write(_partition, work) {
       work();
+      // Eviction must see the whole effect of its deletes before it chooses more.
+      running.writeRows?.();
       return true;
     },
   };

@@ -282,6 +282,8 @@ export class RecordStore {
   }
 
   prepare(): void {
+    // On a standalone node, the rows of the previous command thus count towards the turn's time for commands.
+    if (this.running.writeRows !== undefined && !this.running.isActive) this.running.writeRows();
     this.#stamps.refresh();
     this.expiries.beginCommand();
   }

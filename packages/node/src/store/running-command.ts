@@ -39,6 +39,8 @@ export class RunningCommand {
   onCut: () => void = () => {};
   /** Called before a command ends, and before each log batch is written. Its writes belong to that command or batch. */
   beforeCommit: ((isBatch: boolean) => void) | undefined;
+  /** Set while changed keys lack the rows of their search indexes. It is called before `beforeCommit`. */
+  writeRows: (() => void) | undefined;
   readonly #engine: Engine;
   readonly #maxBytes: number;
   readonly #range = { ...byteRangeOfRecordChanges(new Uint8Array(0)) };
@@ -57,6 +59,7 @@ export class RunningCommand {
     this.#engine = engine;
     this.#maxBytes = maxBytes;
     engine.beforeBatch(() => {
+      this.writeRows?.();
       this.beforeCommit?.(true);
       if (!this.isActive) return;
       this.onCut();
@@ -83,6 +86,7 @@ export class RunningCommand {
    */
   end(): RecordChangesByteRange | undefined {
     if (this.#engine.flushMarks.any) this.#engine.flushMarks.saveKeyCounts();
+    this.writeRows?.();
     this.beforeCommit?.(false);
     this.sentStamp = 0;
     this.isActive = false;

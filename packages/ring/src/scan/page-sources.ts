@@ -23,7 +23,7 @@ export const RETRY_MS = 10;
 const NO_NODE = 0;
 
 /** The refusals that another attempt would not change. */
-const FINAL_REFUSALS: Partial<Record<PeerRefusalCode, RejectionCode>> = {
+export const FINAL_REFUSALS: Partial<Record<PeerRefusalCode, RejectionCode>> = {
   damaged: 'damaged',
   'disk-full': 'disk-full',
   'no-index': 'unsupported',
@@ -220,7 +220,7 @@ export class PageSources {
 }
 
 /** Returns the reply of a source whose read has thrown, or rethrows an unexpected error. */
-function refusalOfFailedRead(error: unknown): ReplyBody {
+export function refusalOfFailedRead(error: unknown): ReplyBody {
   if (error instanceof DamageError) return refusalReply('damaged', error.message);
   if (error instanceof Refusal && error.code === 'disk-full') return refusalReply('disk-full', error.message);
   if (error instanceof DiskError || error instanceof Refusal) return refusalReply('stopped', error.message);

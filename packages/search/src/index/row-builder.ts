@@ -2,22 +2,13 @@
 import { latin1Text } from '@torc/base/bytes';
 import { isValidPosition } from '@torc/base/geo/geohash';
 import { STEP_BYTES, type Steps } from '@torc/json/steps';
-import { MAX_ROW_BYTES } from '../limits.ts';
+import { JsonError, JsonLimitError } from '@torc/json/limits';
+import { minify } from '@torc/json/minify';
+import { quoted, refuse } from '../errors.ts';
+import { MAX_DERIVED_ROW_BYTES, MAX_ROW_BYTES } from '../limits.ts';
 import { numberIn } from '../values.ts';
 import { type Document, elementsOf, expiryOf, type Item, itemsAt, textOf } from './document.ts';
-import {
-  GAP,
-  MISSING,
-  NUMBER,
-  PENDING_ROW,
-  RowWriter,
-  SORT_NUMBER,
-  SORT_OMITTED,
-  SORT_TEXT,
-  STEM,
-  VECTOR,
-  WORD,
-} from './row.ts';
+import { GAP, MISSING, NUMBER, PENDING_ROW, Row, RowWriter, SORT_NUMBER, SORT_OMITTED, SORT_TEXT, STEM, VECTOR, WORD } from './row.ts';
 import { type Field, foldsSortValue, type JsonType, type Schema } from './schema.ts';
 import { sortableNumber, sortablePlace } from './terms.ts';
 import { storedVector, storedVectorOfJson, type VectorSpace } from './vectors.ts';
@@ -59,8 +50,41 @@ export function* buildRow(schema: Schema, document: Document, maxBytes: number =
   return writer.finish({ hasFailed: false, validUntilMs, length: builder.length, maxFrequency: builder.maxFrequency });
 }
 
+/**
+ * Like `buildRow`, for a document as it is stored. A string of `JSONSTRING` is minified first, and the result has that
+ * text. A string beyond a limit of JSON may be a match, so it is an error instead of a failed row.
+ */
+export function* deriveRow(
+  schema: Schema,
+  name: string,
+  stored: Document,
+  maxBytes: number,
+): Steps<{ readonly bytes: Uint8Array; readonly document: Document }> {
+  let document = stored;
+  try {
+    if (schema.source === 'JSONSTRING' && 'json' in stored)
+      document = { ...stored, json: (yield* minify(stored.json)).bytes };
+  } catch (error) {
+    if (error instanceof JsonLimitError) refuse(`the string ${quoted(name)} cannot be searched: ${error.message}`);
+    if (!(error instanceof JsonError)) throw error;
+    return { bytes: failedRow(stored.expiresAtMs), document };
+  }
+  return { bytes: yield* buildRow(schema, document, maxBytes), document };
+}
+
+/** Derives a row that is used at once. It may be larger than a stored one, and is never pending. */
+export function* deriveRowForQuery(
+  schema: Schema,
+  name: string,
+  stored: Document,
+): Steps<{ readonly row: Row; readonly document: Document }> {
+  const { bytes, document } = yield* deriveRow(schema, name, stored, MAX_DERIVED_ROW_BYTES);
+  if (bytes === PENDING_ROW) refuse(`the indexed fields of ${quoted(name)} exceed ${MAX_DERIVED_ROW_BYTES} bytes`);
+  return { row: new Row(bytes), document };
+}
+
 /** Returns the row of a document that the index omits. */
-export function failedRow(validUntilMs: number): Uint8Array {
+function failedRow(validUntilMs: number): Uint8Array {
   return new RowWriter().finish({ hasFailed: true, validUntilMs, length: 0, maxFrequency: 0 });
 }
 

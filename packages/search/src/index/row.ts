@@ -1,7 +1,7 @@
 /**
  * A row: all that one index knows about one document. It decodes without its schema. Numbers are little-endian.
  *
- *     row     = nothing (a pending row) | header section*
+ *     row     = nothing | 0x00 | header section*          the first two are pending rows
  *     header  = version:u8 failed:u8 validUntilMs:u64 length:f64 maxFrequency:f64
  *     section = field:u8 size:u32 entry*
  *     entry   = kind:u8 size:varint bytes
@@ -12,6 +12,7 @@
 import { ByteWriter } from '@torc/base/byte-writer';
 import { latin1Text, readF64, readU32, readU53, writeF64, writeLatin1, writeU32, writeU53 } from '@torc/base/bytes';
 import { CodecError } from '@torc/base/errors';
+import { LAST_TERM_KIND, ROW_FAILED_AT, ROW_HEADER_BYTES, ROW_VALID_UNTIL_AT, ROW_VERSION } from '@torc/base/row-terms';
 import { refuse } from '../errors.ts';
 import { MAX_ROW_STEPS } from '../limits.ts';
 
@@ -22,7 +23,7 @@ export const STEM = 2;
 /** A number or a geohash, in sortable bytes. */
 export const NUMBER = 3;
 /** Marks an `INDEXMISSING` field that the document lacks. It is the last kind of entry that gives a term. */
-export const MISSING = 4;
+export const MISSING: number = LAST_TERM_KIND;
 /** Separates the texts of a JSON array, so that no phrase spans two of them. */
 export const GAP = 5;
 export const VECTOR = 6;
@@ -33,6 +34,8 @@ export const SORT_NUMBER = 8;
 export const SORT_OMITTED = 9;
 
 export const PENDING_ROW: Uint8Array = new Uint8Array(0);
+/** Stays pending until its document changes, because the row is too large, or the document exceeds a limit. */
+export const UNSTORABLE_ROW: Uint8Array = Uint8Array.of(0);
 
 export interface RowHeader {
   /** Whether a value has the wrong type. The document is then not in the index, and its row has no sections. */
@@ -45,12 +48,8 @@ export interface RowHeader {
   readonly maxFrequency: number;
 }
 
-const VERSION = 1;
-const FAILED_AT = 1;
-const VALID_UNTIL_AT = 2;
 const LENGTH_AT = 10;
 const MAX_FREQUENCY_AT = 18;
-const HEADER_BYTES = 26;
 const SECTION_HEADER_BYTES = 5;
 
 /** A view of a row that is not pending, with one cursor over its entries. A malformed row throws a `CodecError`. */
@@ -66,18 +65,18 @@ export class Row implements RowHeader {
   #stepCount = 0;
 
   constructor(bytes: Uint8Array, start = 0, end: number = bytes.length) {
-    if (end - start < HEADER_BYTES || bytes[start] !== VERSION) throw new CodecError('a search row has a bad header');
+    if (end - start < ROW_HEADER_BYTES || bytes[start] !== ROW_VERSION) throw new CodecError('a search row has a bad header');
     this.bytes = bytes;
     this.#rowStart = start;
     this.#rowEnd = end;
   }
 
   get hasFailed(): boolean {
-    return this.bytes[this.#rowStart + FAILED_AT] !== 0;
+    return this.bytes[this.#rowStart + ROW_FAILED_AT] !== 0;
   }
 
   get validUntilMs(): number {
-    return readU53(this.bytes, this.#rowStart + VALID_UNTIL_AT);
+    return readU53(this.bytes, this.#rowStart + ROW_VALID_UNTIL_AT);
   }
 
   get length(): number {
@@ -90,12 +89,12 @@ export class Row implements RowHeader {
 
   /** Yields the number of each field that has a section, with the cursor before its first entry. */
   *fields(): Generator<number, void, void> {
-    for (let at = this.#rowStart + HEADER_BYTES; at < this.#rowEnd; at = this.#sectionEnd) yield this.#enter(at);
+    for (let at = this.#rowStart + ROW_HEADER_BYTES; at < this.#rowEnd; at = this.#sectionEnd) yield this.#enter(at);
   }
 
   /** Moves the cursor before the first entry of a field. */
   seek(field: number): void {
-    for (let at = this.#rowStart + HEADER_BYTES; at < this.#rowEnd; at = this.#sectionEnd) {
+    for (let at = this.#rowStart + ROW_HEADER_BYTES; at < this.#rowEnd; at = this.#sectionEnd) {
       if (this.#enter(at) === field) return;
     }
     this.end = this.#sectionEnd;
@@ -140,7 +139,7 @@ export class Row implements RowHeader {
 }
 
 export class RowWriter {
-  readonly #writer = new ByteWriter(256, HEADER_BYTES);
+  readonly #writer = new ByteWriter(256, ROW_HEADER_BYTES);
   #field = -1;
   #sectionStart = 0;
 
@@ -167,9 +166,9 @@ export class RowWriter {
 
   finish({ hasFailed, validUntilMs, length, maxFrequency }: RowHeader): Uint8Array {
     const { bytes } = this.#writer;
-    bytes[0] = VERSION;
-    bytes[FAILED_AT] = Number(hasFailed);
-    writeU53(bytes, VALID_UNTIL_AT, validUntilMs);
+    bytes[0] = ROW_VERSION;
+    bytes[ROW_FAILED_AT] = Number(hasFailed);
+    writeU53(bytes, ROW_VALID_UNTIL_AT, validUntilMs);
     writeF64(bytes, LENGTH_AT, length);
     writeF64(bytes, MAX_FREQUENCY_AT, maxFrequency);
     return this.#writer.written;

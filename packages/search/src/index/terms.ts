@@ -1,37 +1,9 @@
-/**
- * Terms: the keys under which an index lists its rows. A term is a byte string of a field's number, the kind of an
- * entry, and the entry's bytes up to a limit. Numbers and geohashes sort by value, so a range of them is a range of
- * terms.
- */
+/** The values in terms (`@torc/base/row-terms`). Numbers and geohashes sort by value, so their ranges are term ranges. */
 import { latin1Text } from '@torc/base/bytes';
 import { geohashScoreOf, type Position } from '@torc/base/geo/geohash';
-import { MAX_TERM_BYTES } from '../limits.ts';
-import { MISSING, Row } from './row.ts';
-
-/** Every row has exactly one of these three terms. No entry has the kind 0, so they differ from all others. */
-export const INDEXED_ROWS = '\0\0i';
-export const PENDING_ROWS = '\0\0p';
-/** Lists the documents that `FT.INFO` counts in `hash_indexing_failures`. */
-export const FAILED_ROWS = '\0\0f';
-
-export const TERM_PREFIX_BYTES = 2;
 
 const numberBytes = new Uint8Array(8);
 const numberView = new DataView(numberBytes.buffer);
-
-export function termOf(field: number, kind: number, value: string): string {
-  return String.fromCharCode(field, kind) + value.slice(0, MAX_TERM_BYTES - TERM_PREFIX_BYTES);
-}
-
-export function termsOfRow(bytes: Uint8Array, start = 0, end: number = bytes.length): Set<string> {
-  if (start === end) return new Set([PENDING_ROWS]);
-  const row = new Row(bytes, start, end);
-  const terms = new Set([row.hasFailed ? FAILED_ROWS : INDEXED_ROWS]);
-  for (const field of row.fields()) {
-    while (row.next()) if (row.kind <= MISSING) terms.add(termOf(field, row.kind, row.text(MAX_TERM_BYTES)));
-  }
-  return terms;
-}
 
 /** Returns the lowest string that is above all strings with this prefix, or `undefined` if there is none. */
 export function afterPrefix(prefix: string): string | undefined {

@@ -4,8 +4,8 @@
  * Invariant: every row that matches a clause is a candidate of its plan. A reader may therefore widen a plan, for
  * example by skipping the expensive children of an intersection.
  */
-import { afterPrefix, INDEXED_ROWS, PENDING_ROWS, TERM_PREFIX_BYTES, termOf } from '../index/terms.ts';
-import { MAX_TERM_BYTES } from '../limits.ts';
+import { INDEXED_ROWS, MAX_TERM_BYTES, PENDING_ROWS, TERM_PREFIX_BYTES, termOf, termOfExpiry } from '@torc/base/row-terms';
+import { afterPrefix } from '../index/terms.ts';
 import type { Clause, Leaf } from './tree.ts';
 
 /**
@@ -21,11 +21,12 @@ export interface TermRange {
 /** An intersection has at least two children. A union without children proposes nothing. */
 export type Plan = TermRange | { readonly kind: 'intersection' | 'union'; readonly children: readonly Plan[] };
 
-const EVERY_ROW = singleTerm(INDEXED_ROWS);
+export const EVERY_ROW: TermRange = singleTerm(INDEXED_ROWS);
 
-/** Includes the pending rows, because any of their documents may match. */
-export function planCandidates(filter: Clause): Plan {
-  return { kind: 'union', children: [planOf(filter), singleTerm(PENDING_ROWS)] };
+/** Includes the rows that are pending, or outdated at `nowMs`, because any of their documents may match. */
+export function planCandidates(filter: Clause, nowMs: number): Plan {
+  const unknown: TermRange = { kind: 'terms', from: PENDING_ROWS, to: termOfExpiry(nowMs + 1), accepts: undefined };
+  return { kind: 'union', children: [planOf(filter), unknown] };
 }
 
 export function planOf(clause: Clause): Plan {
@@ -67,6 +68,6 @@ function termRange({ entryKind, from, to, accepts }: Leaf, field: number): TermR
   };
 }
 
-function singleTerm(term: string): TermRange {
+export function singleTerm(term: string): TermRange {
   return { kind: 'terms', from: term, to: `${term}\0`, accepts: undefined };
 }

@@ -1,4 +1,4 @@
-/** Computes exact `Statistics` from the rows themselves, for a caller that has no lists of terms to measure. */
+/** Computes exact `Statistics` from the rows themselves, which is affordable for a small index. */
 import type { Row } from '../index/row.ts';
 import { matches } from './match.ts';
 import { leavesToCount, type Statistics } from './score.ts';

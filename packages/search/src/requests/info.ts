@@ -33,7 +33,7 @@ const HNSW_OPTIONS = [
   ['EF_CONSTRUCTION', 'ef_construction', 200],
 ] as const;
 
-export function writeInfoReply(reply: ReplyBuffer, name: string, schema: Schema, counts: DocumentCounts): void {
+export function writeInfoReply(reply: ReplyBuffer, name: string, schema: Schema, counts: DocumentCounts, builtShare = 1): void {
   const { source, prefixes, score, stopWords } = schema;
   const definition = { key_type: source, prefixes, default_score: { double: score } };
   const hasOwnStopWords = stopWords.symmetricDifference(new Set(DEFAULT_STOP_WORDS)).size > 0;
@@ -44,8 +44,8 @@ export function writeInfoReply(reply: ReplyBuffer, name: string, schema: Schema,
     attributes: Array.from(schema.fields.values(), (field) => attributeOf(field, reply.protocol === 3)),
     num_docs: counts.indexedCount,
     hash_indexing_failures: counts.failedCount,
-    indexing: 0,
-    percent_indexed: { double: 1 },
+    indexing: Number(builtShare < 1),
+    percent_indexed: { double: builtShare },
     ...(hasOwnStopWords && { stopwords_list: [...stopWords] }),
   };
   write(reply, mapOf(info));

@@ -4,11 +4,11 @@ import { test } from 'node:test';
 import { CodecError, fallbackOn } from '@torc/base/errors';
 import { finish } from '@torc/json/steps';
 import { hashOf, jsonOf } from '@torc/testkit/search-model';
+import { FAILED_ROWS, INDEXED_ROWS, PENDING_ROWS, termsOfRow } from '@torc/base/row-terms';
 import type { Document } from '../../src/index/document.ts';
 import { buildRow } from '../../src/index/row-builder.ts';
 import { Row } from '../../src/index/row.ts';
 import { parseSchema } from '../../src/index/schema.ts';
-import { FAILED_ROWS, INDEXED_ROWS, PENDING_ROWS, termsOfRow } from '../../src/index/terms.ts';
 import { blobOf, words } from '../fixtures.ts';
 
 const VECTOR = 'VECTOR FLAT 6 TYPE UINT8 DIM 2 DISTANCE_METRIC L2';

@@ -9,8 +9,8 @@ import type { Position } from '@torc/base/geo/geohash';
 import { SeededRandom } from '@torc/testkit/random-choices';
 import { proposes } from '@torc/testkit/search-model';
 import { SEED } from '@torc/testkit/seed';
+import { PENDING_ROWS } from '@torc/base/row-terms';
 import { SearchError } from '../../src/errors.ts';
-import { PENDING_ROWS } from '../../src/index/terms.ts';
 import { matches } from '../../src/query/match.ts';
 import { parseQuery, type QueryOptions } from '../../src/query/parser.ts';
 import { planCandidates } from '../../src/query/plan.ts';
@@ -121,7 +121,7 @@ function tree(depth: number): Generated {
 /** Returns the numbers of the matching documents, and asserts that the plan proposes each. */
 function checkedMatches(text: string, options: QueryOptions): number[] {
   const { filter } = parseQuery(schema, text, options);
-  const plan = planCandidates(filter);
+  const plan = planCandidates(filter, 0);
   const found = model.keysOf(schema).filter(({ row }) => matches(filter, row));
   const isComplete = found.every(({ terms }) => proposes(plan, terms)) && proposes(plan, new Set([PENDING_ROWS]));
   assert.ok(isComplete, `seed ${SEED}: the plan of ${text} lacks a match`);
@@ -143,7 +143,7 @@ test('a query matches the documents that its tree describes, and its plan propos
 test('a plan proposes only the matches of a tag and a range', () => {
   const options = { dialect: 2, parameters: new Map(), isVerbatim: false } as const;
   const text = '@g:{red | fo*} @n:[-2 (2]';
-  const plan = planCandidates(parseQuery(schema, text, options).filter);
+  const plan = planCandidates(parseQuery(schema, text, options).filter, 0);
   const proposed = model.keysOf(schema).filter(({ terms }) => proposes(plan, terms));
   assert.deepEqual(
     proposed.map(({ name }) => Number(name)),

@@ -4,15 +4,8 @@
  */
 import { printableText, readU32BigEndian } from '@torc/base/bytes';
 import { ringPositionOf, SLOT_COUNT, SLOT_GROUP_COUNT, slotOf } from '@torc/base/position';
-import {
-  databaseOfBucket,
-  isCollectionPageBucket,
-  isFeedBucket,
-  isFlushMarkBucket,
-  isTransactionBucket,
-  KEY_PREFIX_BYTES,
-  type KeyRange,
-} from '../key.ts';
+import { databaseOfBucket, isCollectionPageBucket, isFeedBucket, isFlushMarkBucket, isRowBucket, isTransactionBucket, KEY_PREFIX_BYTES, type KeyRange } from '../key.ts';
+import { ROW_NAME_AT } from '../term-index/row-key.ts';
 
 const SHOWN_BYTES = 40;
 /** A page's key is a u32 actor, a u64 stamp and a u48 page number (`docs/internals/formats/collection.md`). */
@@ -30,6 +23,7 @@ export function keyText(key: Uint8Array): string {
   if (key.length === 0) return 'the start';
   const bucket = ((key[0] as number) << 8) | (key[1] ?? 0);
   if (isCollectionPageBucket(bucket)) return `${databaseOfBucket(bucket)}:${pageText(key)}`;
+  if (isRowBucket(bucket)) return `${databaseOfBucket(bucket)}:${rowText(key)}`;
   if (isTransactionBucket(bucket)) return `${databaseOfBucket(bucket)}:${transactionRecordText(key)}`;
   if (isFlushMarkBucket(bucket)) return `${databaseOfBucket(bucket)}:${flushMarkText(key)}`;
   if (isFeedBucket(bucket)) return `${databaseOfBucket(bucket)}:change feed@${key.subarray(2).toHex()}`;
@@ -77,4 +71,10 @@ function flushMarkText(key: Uint8Array): string {
   if (key.length !== KEY_PREFIX_BYTES + FLUSH_MARK_KEY_BYTES) return `flush marks@${key.subarray(2).toHex()}`;
   const first = slotOf(readU32BigEndian(key, 2));
   return `flush mark of slots ${first} to ${first + SLOT_COUNT / SLOT_GROUP_COUNT - 1}`;
+}
+
+function rowText(key: Uint8Array): string {
+  if (key.length < ROW_NAME_AT || hasStub(key)) return `search index@${key.subarray(2, KEY_PREFIX_BYTES).toHex()}`;
+  const end = Math.min(key.length, ROW_NAME_AT + SHOWN_BYTES);
+  return `index row of "${printableText(key, ROW_NAME_AT, end)}"${end < key.length ? '…' : ''}`;
 }

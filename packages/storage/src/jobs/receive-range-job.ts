@@ -9,7 +9,7 @@ import { readU32, writeU32 } from '@torc/base/bytes';
 import { DamageError, DiskError, ExecutorError } from '@torc/base/errors';
 import { TableMerge } from '../compaction/merge-tables.ts';
 import { formatVersionOfRecord } from '../directory-format.ts';
-import type { KeyRange } from '../key.ts';
+import { isRowBucket, type KeyRange, readBucketFromKeyPrefix } from '../key.ts';
 import { MergeCursor } from '../read/merge-cursor.ts';
 import { removeIfPossible } from '../remove-files.ts';
 import type { TableFileId } from '../sstable/table-format.ts';
@@ -21,6 +21,7 @@ import { isKeyInRanges } from '../version/version.ts';
 import { decodeJob, encodeJob } from './job-codec.ts';
 import { publishTables, temporaryTableName } from './publish-table.ts';
 import type { TableJobResources } from './job-resources.ts';
+import { FORMAT_VERSION_OF_RELEASE_0_7 } from '../commit-log/frame.ts';
 
 /**
  * Maximum amount of received data that the job buffers before merging it. The limit fits a few blocks of the maximum
@@ -151,7 +152,7 @@ class IncomingTransfer {
     recordEnd: number,
   ): void {
     this.#table ??= this.#beginTable();
-    const version = formatVersionOfRecord(recordBytes[recordStart] as number, recordBytes[recordStart + 1] as number);
+    const version = isRowBucket(readBucketFromKeyPrefix(keyBytes, keyStart)) ? FORMAT_VERSION_OF_RELEASE_0_7 : formatVersionOfRecord(recordBytes[recordStart] as number, recordBytes[recordStart + 1] as number);
     this.#formatVersion = Math.max(this.#formatVersion, version);
     this.#table.skipsCodec = this.#skipsCodec;
     this.#table.add(keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd);

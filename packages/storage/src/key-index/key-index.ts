@@ -1,7 +1,7 @@
 /**
  * Keeps a name file for each table of each database that has an index (`docs/internals/key-index.md`). Flushes and
  * merges have the files of their tables written before the manifest edit. All other tables get theirs in the
- * background, one at a time.
+ * background, one at a time. The term files of a bucket of rows are kept in the same way, under that bucket's number.
  *
  * 1. A file has every entry that its table has outside its holes, tombstones included.
  * 2. The files are derived data. Their failure never fails a write, a flush, a merge or a start.
@@ -17,7 +17,7 @@ import type { Compactor } from '../background/compactor.ts';
 import { freeDiskBytes } from '../background/space-budget.ts';
 import type { BlockCache } from '../cache/block-cache.ts';
 import type { NameFileJob } from '../jobs/job-codec.ts';
-import { keyRangeOfBucket } from '../key.ts';
+import { isRowBucket, keyRangeOfBucket } from '../key.ts';
 import type { ManifestTable } from '../manifest/edit.ts';
 import type { BlockStore } from '../read/block-store.ts';
 import { removeIfPossible } from '../remove-files.ts';
@@ -117,7 +117,7 @@ export class KeyIndex {
     for (const db of typeof options.keyIndex === 'object' ? options.keyIndex : []) this.#indexOf(db);
     for (const place of nameFilesIn(disk.list(''))) {
       const table = versionSet.table(place.table);
-      const index = table !== undefined && this.isAllowed ? this.#indexOf(place.db) : undefined;
+      const index = table !== undefined && this.#allows(place.db) ? this.#indexOf(place.db) : undefined;
       // A salvage may lose the manifest edit that made a hole, whose entries the file would then lack.
       const isOpen = table && index && !options.salvage && this.#tryOpen(index, nameFileIdOf(table, place.db));
       if (isOpen !== true) removeIfPossible(disk, [nameFileName(place)]);
@@ -126,7 +126,7 @@ export class KeyIndex {
 
   /** Gives a database an index, unless the setting forbids that. */
   start(db: number): void {
-    if (this.has(db) || !this.isAllowed) return;
+    if (this.has(db) || !this.#allows(db)) return;
     this.#indexOf(db);
     this.onGrown();
     this.wake();
@@ -151,7 +151,8 @@ export class KeyIndex {
   }
 
   status(): KeyIndexStatus[] {
-    return [...this.#databases.values()].map((index) => this.#statusOf(index)).sort((a, b) => a.db - b.db);
+    const ofNames = [...this.#databases.values()].filter(({ db }) => !isRowBucket(db));
+    return ofNames.map((index) => this.#statusOf(index)).sort((a, b) => a.db - b.db);
   }
 
   /** Writes the files of tables that are about to enter the manifest. A storage failure is left to the next attempt. */
@@ -211,6 +212,10 @@ export class KeyIndex {
     this.#databases.clear();
   }
 
+  #allows(db: number): boolean {
+    return this.isAllowed || isRowBucket(db);
+  }
+
   #retryLater(): void {
     this.#retry ??= this.#context.clock.setTimer(RETRY_MS, () => {
       this.#retry = undefined;
@@ -243,7 +248,7 @@ export class KeyIndex {
     const job: NameFileJob = { table: meta.number, db: index.db, holes, pace, settings, sortBytes: this.#sortBytes };
     const noRoom = (): DiskError => new DiskError('full', nameFileName(job), 'there is no room for the key index');
     const run = async (): Promise<void> => {
-      if (!this.#hasRoomFor(maxFileBytesOf(meta))) throw noRoom();
+      if (!this.#hasRoomFor(maxFileBytesOf(index, meta))) throw noRoom();
       const id = await control.run<TableFileId>('names', job);
       if (!isFull()) return this.#open(index, id);
       this.#delete(index, [meta.number]);
@@ -269,7 +274,7 @@ export class KeyIndex {
 
   /** A part of an index is useless, and an index that fills the disk would be deleted and built again forever. */
   #canComplete(index: DatabaseIndex): boolean {
-    const lackingBytes = sumTableMeta(this.#lackingTables(index), maxFileBytesOf);
+    const lackingBytes = sumTableMeta(this.#lackingTables(index), (meta) => maxFileBytesOf(index, meta));
     const spareBytes = SPARE_DISK_SHARE * this.#context.versionSet.liveBytes;
     return lackingBytes === 0 || this.#hasRoomFor(lackingBytes + spareBytes);
   }
@@ -336,6 +341,7 @@ export class KeyIndex {
   }
 }
 
-function maxFileBytesOf({ keyBytes, entries }: TableMeta): number {
-  return keyBytes + entries * RECORD_HEADER_BYTES;
+/** The size of a term file is only estimated. */
+function maxFileBytesOf({ db }: DatabaseIndex, { keyBytes, entries, fileBytes }: TableMeta): number {
+  return isRowBucket(db) ? fileBytes : keyBytes + entries * RECORD_HEADER_BYTES;
 }

@@ -8,9 +8,10 @@
  */
 import type { DamageError } from '@torc/base/errors';
 import type { Engine } from '../engine.ts';
-import type { KeyRange } from '../key.ts';
+import { isRowBucket, type KeyRange, readBucketFromKeyPrefix } from '../key.ts';
 import type { ManifestTable } from '../manifest/edit.ts';
 import { coversKeyInterval, coversRange, subtractRanges, unionWithRange } from '../version/key-ranges.ts';
+import { STATE_INDEX_ROWS_IN_DOUBT } from '../state-variable-ids.ts';
 
 /**
  * Records in the manifest that the key range of a corrupt table block is damaged. Returns false if the range is unknown
@@ -31,7 +32,7 @@ export function damagedRanges(engine: Engine): readonly KeyRange[] {
  * lost contents are unknown.
  */
 export async function discardDamagedRanges(engine: Engine, isSelected: (range: KeyRange) => boolean): Promise<void> {
-  await discard(engine, ({ damaged }) => damaged.filter(isSelected));
+  await discard(engine, true, ({ damaged }) => damaged.filter(isSelected));
 }
 
 /**
@@ -40,14 +41,21 @@ export async function discardDamagedRanges(engine: Engine, isSelected: (range: K
  */
 export function discardDamagedRangesWithin(engine: Engine, garbage: KeyRange): Promise<boolean> {
   const elsewhere = subtractRanges([garbage], { from: new Uint8Array(0) });
-  return discard(engine, ({ damaged, holes }) =>
+  return discard(engine, isRowBucket(readBucketFromKeyPrefix(garbage.from, 0)), ({ damaged, holes }) =>
     damaged.flatMap((range) => subtractRanges(elsewhere, range)).filter((part) => !coversRange(holes, part)),
   );
 }
 
-/** Adds the ranges that `select` returns to each table's holes. A mark of damage ends once holes cover it. */
-function discard(engine: Engine, select: (placed: ManifestTable) => readonly KeyRange[]): Promise<boolean> {
+/**
+ * Adds the ranges that `select` returns to each table's holes. A mark of damage ends once holes cover it. With
+ * `affectsRows`, the rows of search indexes may afterwards differ from their documents.
+ */
+function discard(engine: Engine, affectsRows: boolean, select: (placed: ManifestTable) => readonly KeyRange[]): Promise<boolean> {
   const { compactor, manifest, versionSet, records, memtables } = engine.parts;
+  const doubtRows = (): void => {
+    const hasRows = [...engine.parts.counts.all()].some(([bucket, count]) => isRowBucket(bucket) && count !== 0);
+    if (affectsRows && hasRows) engine.setState(STATE_INDEX_ROWS_IN_DOUBT, 1);
+  };
   return compactor.exclusively(async () => {
     const put: ManifestTable[] = [];
     const removed: number[] = [];
@@ -60,6 +68,7 @@ function discard(engine: Engine, select: (placed: ManifestTable) => readonly Key
       else put.push({ ...placed, holes, damaged: placed.damaged.filter((range) => !coversRange(holes, range)) });
     }
     if (put.length + removed.length === 0) return false;
+    doubtRows();
     await manifest.append({ put, removed });
     versionSet.install(manifest.contents.tables.values());
     // Drop the last flushed memtable, which is kept as a read cache. It may hold discarded keys, which point reads
@@ -70,6 +79,9 @@ function discard(engine: Engine, select: (placed: ManifestTable) => readonly Key
     engine.parts.deletedRanges.clear();
     engine.parts.keyIndex.wake();
     engine.flushMarks.reloadPending();
+    // The node may have acted on the first note already.
+    doubtRows();
+    engine.parts.termIndex.listener?.replaced();
     return true;
   });
 }

@@ -174,6 +174,7 @@ function forgetRange(engine: Engine, range: KeyRange): void {
   engine.parts.slotCounts.forgetRange(range);
   engine.parts.deletedRanges.clear();
   engine.flushMarks.onRangeReplaced(range);
+  engine.parts.termIndex.listener?.replaced();
 }
 
 /**

@@ -19,16 +19,7 @@ import { KEY_COUNT_DECREMENT, KEY_COUNT_INCREMENT, KEY_COUNT_UNCHANGED } from '.
 import { FORMAT_VERSION_OF_RELEASE_0_4 } from '../commit-log/frame.ts';
 import type { BlockRequest } from '../cursor.ts';
 import type { Engine } from '../engine.ts';
-import {
-  databaseOfBucket,
-  type EngineKey,
-  isCollectionPageBucket,
-  isDataBucket,
-  isFlushMarkBucket,
-  KEY_PREFIX_BYTES,
-  type KeyRange,
-  readBucketFromKeyPrefix,
-} from '../key.ts';
+import { databaseOfBucket, type EngineKey, FIRST_COLLECTION_PAGE_BUCKET, isDataBucket, isFlushMarkBucket, KEY_PREFIX_BYTES, type KeyRange, readBucketFromKeyPrefix } from '../key.ts';
 import { RecordView } from '../read/record-view.ts';
 import { cursorOverCurrentData } from '../read/snapshot.ts';
 import { type PendingFlushStamps, UNREADABLE_MARK } from '../flush-marks/hiding-cursor.ts';
@@ -140,9 +131,9 @@ export class FlushMarks {
     return true;
   }
 
-  /** Returns an ordinary tombstone that can replace a hidden record. For a page, the absent record is enough. */
+  /** Returns an ordinary tombstone that can replace a hidden record. Only a key needs more than the absent record. */
   tombstoneOf({ bucket, position }: EngineKey, bytes: Uint8Array, start: number, end: number): Uint8Array {
-    if (isCollectionPageBucket(bucket)) return ABSENT_RECORD;
+    if (bucket >= FIRST_COLLECTION_PAGE_BUCKET) return ABSENT_RECORD;
     return encodeTombstoneOfHidden(bytes, start, end, this.#pendingStampAt(bucket, slotGroupOf(position)));
   }
 

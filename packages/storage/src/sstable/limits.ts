@@ -1,8 +1,8 @@
 /** Size limits of the table format. Readers check them before allocating. */
-import { KEY_PREFIX_BYTES } from '../key.ts';
+import { KEY_PREFIX_BYTES, ROW_KEY_EXTRA_BYTES } from '../key.ts';
 
-/** Maximum size of an engine key: 64 KiB plus its prefix. */
-export const MAX_KEY_BYTES: number = 64 * 1024 + KEY_PREFIX_BYTES;
+/** Maximum size of an engine key: that of the row of a name of 64 KiB. */
+export const MAX_KEY_BYTES: number = 64 * 1024 + KEY_PREFIX_BYTES + ROW_KEY_EXTRA_BYTES;
 export const MAX_RECORD_BYTES: number = 32 * 1024 * 1024;
 /** The largest `TableSettings.blockBytes`. */
 export const MAX_TARGET_BLOCK_BYTES: number = 4 * 1024 * 1024;

@@ -143,7 +143,7 @@ export class TableWriter {
     const recordLength = recordEnd - recordStart;
     assert(
       keyLength >= KEY_PREFIX_BYTES && keyLength <= MAX_KEY_BYTES,
-      'an engine key must have a 6-byte prefix and at most 64 KiB more',
+      'an engine key must have a 6-byte prefix and be within the size limit',
     );
     assert(
       recordLength >= RECORD_HEADER_BYTES && recordLength <= MAX_RECORD_BYTES,

@@ -159,6 +159,7 @@ export class RangeImport {
     parts.slotCounts.forgetRange(this.#range);
     parts.deletedRanges.clear();
     this.#engine.flushMarks.onRangeReplaced(this.#range);
+    parts.termIndex.listener?.replaced();
     parts.probe.reached('range-imported');
     parts.tables.changed();
   }

@@ -130,7 +130,7 @@ test('the table writer rejects unsorted keys, invalid entry sizes and an empty t
     assert.throws(() => add(key), { name: 'InvariantError' });
   }
   assert.throws(() => add(engineKey('b', 2), new Uint8Array(31)), { name: 'InvariantError' });
-  assert.throws(() => add(new Uint8Array(64 * 1024 + 7).fill(255)), { name: 'InvariantError' });
+  assert.throws(() => add(new Uint8Array(64 * 1024 + 17).fill(255)), { name: 'InvariantError' });
   writer.abandon();
   assert.deepEqual(world.names(), []);
   const senseless = new TableWriter({ disk: world.disk, compressor }, TABLE_FILE, SETTINGS);
@@ -140,7 +140,7 @@ test('the table writer rejects unsorted keys, invalid entry sizes and an empty t
 
 test('keys of the maximum size and records larger than the write buffer can be read back', () => {
   const world = new World();
-  const long = new Uint8Array(64 * 1024 + 6).fill(0x61);
+  const long = new Uint8Array(64 * 1024 + 16).fill(0x61);
   const longer = long.slice().fill(0x62, long.length - 1);
   const { record } = ENTRIES[0] as Entry;
   const big = new Uint8Array(3 * 1024 * 1024).fill(7);

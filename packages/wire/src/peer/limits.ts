@@ -8,7 +8,7 @@ interface PeerLimits {
   /** Maximum size of a whole message. */
   readonly messageBytes: number;
   readonly keyBytes: number;
-  /** Maximum size of a key as the storage engine stores it, including its database number and ring position. */
+  /** Maximum size of a key as the storage engine stores it, with its bucket, its position and the prefix of a row. */
   readonly engineKeyBytes: number;
   readonly recordBytes: number;
   /** Maximum size of an encoded topology or shared document. */
@@ -30,7 +30,7 @@ interface PeerLimits {
 export const PEER_LIMITS: PeerLimits = {
   messageBytes: 24 * 1024 * 1024,
   keyBytes: 64 * 1024,
-  engineKeyBytes: 64 * 1024 + 6,
+  engineKeyBytes: 64 * 1024 + 16,
   recordBytes: 20 * 1024 * 1024,
   documentBytes: 8 * 1024 * 1024,
   textBytes: 512,

@@ -109,6 +109,19 @@ export interface ListSnapshotReply extends Reply {
   readonly keys: readonly Uint8Array[];
 }
 
+/** Starts a task on the rows of a search index, or asks again for its answer. Since protocol 7. */
+export interface QueryIndexRequest extends PositionsRequest {
+  readonly kind: 'query-index';
+  /** A random number that identifies the task: u53. */
+  readonly token: number;
+  readonly task: Uint8Array;
+}
+
+export interface QueryIndexReply extends Reply {
+  readonly kind: 'index-answer';
+  readonly answer: Uint8Array;
+}
+
 export type ListingMessage =
   | ListKeysRequest
   | ListKeysByTypeRequest
@@ -119,4 +132,6 @@ export type ListingMessage =
   | CountKeysRequest
   | CountKeysReply
   | ListSnapshotRequest
-  | ListSnapshotReply;
+  | ListSnapshotReply
+  | QueryIndexRequest
+  | QueryIndexReply;

@@ -129,6 +129,8 @@ export const MESSAGES: { readonly [K in PeerMessage['kind']]: fc.Arbitrary<PeerM
   'index-keys': fields({ kind: only('index-keys'), stamp: u53, bucket: u16 }),
   'count-keys': fields({ kind: only('count-keys'), ...positions }),
   'counted-keys': fields({ kind: only('counted-keys'), ...reply, count: u53 }),
+  'query-index': fields({ kind: only('query-index'), ...positions, token: u53, task: bytes }),
+  'index-answer': fields({ kind: only('index-answer'), ...reply, answer: bytes }),
   'list-snapshot': fields({
     kind: only('list-snapshot'),
     ...positions,

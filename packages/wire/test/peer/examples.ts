@@ -94,6 +94,16 @@ export const EXAMPLES: { readonly [K in PeerMessage['kind']]: Extract<PeerMessag
     closes: false,
   },
   'listed-snapshot': { kind: 'listed-snapshot', ...reply, isFirst: true, next: 300, keys: [asciiBytes('b')] },
+  'query-index': {
+    kind: 'query-index',
+    ...request,
+    bucket: 1,
+    fromAnyReplica: false,
+    ranges: [{ from: 0, to: 0xffffffff }],
+    token: 300,
+    task: Uint8Array.of(2, 9, 0, 0, 0, 0, 0, 0, 0, 0, 16, 1, 1, 0x2a),
+  },
+  'index-answer': { kind: 'index-answer', ...reply, answer: Uint8Array.of(5, 0) },
   'edit-feed': { kind: 'edit-feed', ...request, ...firstGroup, action: 'start', keepSeconds: 60 },
   'feed-edited': { kind: 'feed-edited', ...reply },
   'read-feed': {

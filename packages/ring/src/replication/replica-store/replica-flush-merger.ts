@@ -17,13 +17,7 @@ import {
   isHiddenByMark,
   POSITIONS_PER_SLOT_GROUP,
 } from '@torc/storage/flush-marks/mark';
-import {
-  collectionPageBucketOf,
-  databaseOfBucket,
-  EngineKey,
-  type KeyRange,
-  keyRangeOfRingPositions,
-} from '@torc/storage/key';
+import { databaseOfBucket, dataBucketsOf, EngineKey, type KeyRange, keyRangeOfRingPositions } from '@torc/storage/key';
 import type { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { RangeScan } from './record-scan.ts';
 
@@ -66,8 +60,8 @@ export class ReplicaFlushMerger {
     const { flushMarks } = this.#engine;
     if (stamp <= flushMarks.stampOf(key) || this.#missed.has(`${db} ${group}`)) return;
     const first = group * POSITIONS_PER_SLOT_GROUP;
-    // The new mark finishes an earlier one that is still pending, so that one's pages must be freed too.
-    const buckets = flushMarks.has(db) ? [db, collectionPageBucketOf(db)] : [db];
+    // The new mark finishes an earlier one that is still pending, so that one's pages and rows must be freed too.
+    const buckets = flushMarks.has(db) ? dataBucketsOf(db) : [db];
     const ranges = buckets.map((one) => keyRangeOfRingPositions(one, first, first + POSITIONS_PER_SLOT_GROUP - 1));
     this.#missed.set(`${db} ${group}`, { mark: flushMarkKeyAt(db, group), stamp, ranges });
   }

@@ -8,13 +8,7 @@ import {
   type ReplicaToMergeIntoLeader,
   type RecordPageForKeyRange,
 } from '@torc/cluster/replication/changes';
-import {
-  EngineKey,
-  isCollectionPageBucket,
-  isFeedBucket,
-  isFlushMarkBucket,
-  isTransactionBucket,
-} from '@torc/storage/key';
+import { EngineKey, isCollectionPageBucket, isFeedBucket, isFlushMarkBucket, isRowBucket, isTransactionBucket } from '@torc/storage/key';
 import type { NodeParts } from '@torc/node/node-parts';
 import type { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { KeyConflict } from '@torc/node/store/slot-locks';
@@ -113,8 +107,8 @@ export class ReplicaMerger {
   #take(merge: Merge, { bytes, keyStart, keyEnd, end }: ChangeListReader): void {
     const { ports, recordStore } = this.#node;
     const key = new EngineKey().pointAtEncoded(bytes, keyStart, keyEnd);
-    // The leader keeps its own feed, which logs the keys that the merge changes.
-    if (isFeedBucket(key.bucket)) return;
+    // The leader keeps its own feed and rows, which follow the keys that the merge changes.
+    if (isFeedBucket(key.bucket) || isRowBucket(key.bucket)) return;
     if (isTransactionBucket(key.bucket)) return merge.transactions?.takeRecord(key, bytes, keyEnd, end);
     if (isCollectionPageBucket(key.bucket)) return merge.collections.takePage(key, bytes, keyEnd, end);
     if (isFlushMarkBucket(key.bucket)) {
