@@ -40,6 +40,7 @@ export const PLAN_FLAGS = {
   watches: booleanFlag('--watches', 'add clients that read under WATCH to every run (default: to one of seven)'),
   feeds: booleanFlag('--feeds', 'add readers of change feeds to every run (default: to one of eleven)'),
   ranges: booleanFlag('--ranges', 'add clients that list keys in order to every run (default: to one of five)'),
+  search: booleanFlag('--search', 'add clients that write and search documents'),
   pace: optionalFlag(
     '--pace <name>',
     'dense, bursts or trickle (default: random), or hours for 2 to 4 simulated hours',
@@ -62,6 +63,7 @@ export function planOptions(seed: number, flags: Values<typeof PLAN_FLAGS>): Par
     hasOverload: flags.overload,
     hasFeeds: flags.feeds || shouldSeedFollowFeeds(seed),
     hasRanges: flags.ranges || shouldSeedListRanges(seed),
+    hasSearch: flags.search,
     hasSmallDisks: flags.smallDisks,
     hasTracking: tracking || (shouldSeedTrack(seed) && !flushes),
     hasTransactions: transactions || shouldSeedCrossSlots(seed),

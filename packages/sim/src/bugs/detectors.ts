@@ -67,6 +67,7 @@ import { runStaleWatchedReadScenario } from '../workloads/stale-watched-read.ts'
 import { runTransactionScenario, type TransactionScenarioName } from '../workloads/transaction-scenarios.ts';
 import type { BugDetector } from './bug-detector.ts';
 import { FEED_DETECTORS } from './feed-detectors.ts';
+import { SEARCH_DETECTORS } from './search-detectors.ts';
 import { cuts, engineRun, flips, flushCrashRun, flushingRun, keyIndexRun, nodeRun } from './storage-detectors.ts';
 import { engineLeaderRun, leaderRun, leaderRunOf, oldRun, staleOnly } from './replication-detectors.ts';
 
@@ -588,4 +589,5 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'range-lists-foreign-keys': listing('one source has more than its share'),
   'range-checks-before-waiting': listing('a source is deposed while it waits for its index'),
   ...FEED_DETECTORS,
+  ...SEARCH_DETECTORS,
 };

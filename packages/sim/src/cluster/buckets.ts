@@ -18,6 +18,8 @@ export const FLUSHED_DB = 10;
 export const KEY_GROUP_DB = 11;
 /** The database that fills small disks. */
 export const BALLAST_DB = 12;
+/** The database with search indexes. */
+export const SEARCH_DB = 13;
 
 /** Returns the number of the eviction workload's cache database. The next number is its database without a policy. */
 export function cacheDatabaseOf({ otherCopies }: { readonly otherCopies?: number }): number {

@@ -37,6 +37,7 @@ import { generatePlan, type GeneratePlanOptions } from './plan-generator.ts';
 import { topologyOfPlan } from './plan-topology.ts';
 import { type ClientPlan, type ClusterPlan, leaderLevelOf } from './plan.ts';
 import { RangeWorkload } from './range-workload.ts';
+import { SEARCH_ENGINE_SCALE, SearchWorkload } from './search-workload.ts';
 import { checkScan, type ScanResult } from './scans.ts';
 import type { SimMember } from './sim-member.ts';
 import { SmallDiskWorkload } from './small-disk-workload.ts';
@@ -106,6 +107,7 @@ export class ClusterRun {
   readonly #watches: WatchWorkload | undefined;
   readonly #ranges: RangeWorkload | undefined;
   readonly #feeds: FeedWorkload | undefined;
+  readonly #search: SearchWorkload | undefined;
   readonly #smallDisks: SmallDiskWorkload | undefined;
   readonly #overloads: OverloadEpisodes | undefined;
   readonly #violations: string[] = [];
@@ -138,6 +140,7 @@ export class ClusterRun {
       engineScale: hasOverload ? 8 : (collections?.engineScale ?? (transactions === undefined ? 1 : 8)),
       hasTinyPages: collections?.hasTinyPages,
       lingersMs: 300,
+      ...(plan.workload.search && { engineScale: SEARCH_ENGINE_SCALE }),
       ...(flushes && FLUSH_WORLD_OPTIONS),
       overrides: { ...(flushes && FLUSH_WORLD_OPTIONS.overrides), ...(hasOverload && { cpu }), hasUsers },
       settings: plan.shape.isCruel === true ? UNRELIABLE_NETWORK : RELIABLE_NETWORK,
@@ -166,6 +169,7 @@ export class ClusterRun {
       plan.workload.ranges &&
       new RangeWorkload(this.#world, this.log, random.fork('ranges'), leaderLevelOf(plan.workload));
     this.#feeds = plan.workload.feeds && new FeedWorkload(plan, this.#world, random.fork('feeds'));
+    this.#search = plan.workload.search && new SearchWorkload(plan, this.#world, random.fork('search'));
     this.#tracking =
       tracking &&
       new TrackingWorkload(this.#world, tracking.clients, random.fork('tracking'), (what) =>
@@ -266,6 +270,7 @@ export class ClusterRun {
       this.#transactions,
       this.#flushes,
       this.#feeds,
+      this.#search,
       this.#smallDisks,
     ].flatMap((client) => client?.run() ?? []);
     if (this.#tracking !== undefined) {
@@ -303,6 +308,7 @@ export class ClusterRun {
     this.#violations.push(...((await this.#watches?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#ranges?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#feeds?.checkFinalState()) ?? []));
+    this.#violations.push(...((await this.#search?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#flushes?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#collections?.checkFinalState()) ?? []));
     this.#violations.push(...((await this.#eviction?.checkFinalState()) ?? []));

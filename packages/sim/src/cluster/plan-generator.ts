@@ -74,6 +74,8 @@ export interface GeneratePlanOptions {
   readonly hasRanges?: boolean;
   /** Whether further clients follow change feeds. Default: false. */
   readonly hasFeeds?: boolean;
+  /** Whether further clients write and search documents. Default: false. */
+  readonly hasSearch?: boolean;
   /** Whether some members have small disks, which a further client fills. Default: false. */
   readonly hasSmallDisks?: boolean;
   /** Whether the layout of database 0 keeps changing. Default: false. */
@@ -275,6 +277,7 @@ function generateOptionalWorkloads(
     ...(options.hasWatches === true && { watches: { operations: Math.ceil(each / 4) } }),
     ...(options.hasRanges === true && { ranges: { operations: each } }),
     ...(options.hasFeeds === true && { feeds: { operations: each } }),
+    ...(options.hasSearch === true && { search: { operations: each, isUnsharded: random.fork('search').chance(0.5) } }),
     ...(options.hasFlushes === true && {
       flushes: { operations: each, count: FLUSHES, isUnsharded: random.fork('flushes').chance(0.5) },
     }),

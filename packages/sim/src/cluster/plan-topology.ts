@@ -6,22 +6,13 @@ import type { ReplicationFactor } from '@torc/cluster/topology/replication-facto
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Bucket } from '@torc/node/bucket';
 import { firstTopology } from '@torc/ring/membership/first-topology';
-import {
-  BALLAST_DB,
-  cacheDatabaseOf,
-  FLUSHED_DB,
-  KEY_GROUP_DB,
-  LWW_DB,
-  CUSTOM_REPLICA_COUNT_DB,
-  SECOND_TRANSACTION_DB,
-  SIBLING_VALUES_DB,
-} from './buckets.ts';
+import { BALLAST_DB, cacheDatabaseOf, CUSTOM_REPLICA_COUNT_DB, FLUSHED_DB, KEY_GROUP_DB, LWW_DB, SEARCH_DB, SECOND_TRANSACTION_DB, SIBLING_VALUES_DB } from './buckets.ts';
 import { buildInitialTopology } from './cluster-world.ts';
 import type { ClusterPlan, ClusterShapePlan, WorkloadPlan } from './plan.ts';
 
 export function topologyOfPlan(
   { format, shape }: Pick<ClusterPlan, 'format' | 'shape'>,
-  { eviction, flushes, keyGroups, smallDisks, transactions }: Partial<WorkloadPlan> = {},
+  { eviction, flushes, keyGroups, search, smallDisks, transactions }: Partial<WorkloadPlan> = {},
 ): Topology {
   const { partitionBits, otherCopies, isUnsharded } = shape;
   const members = shape.members.map((member) => ({ ...member, weight: 100 }));
@@ -34,6 +25,7 @@ export function topologyOfPlan(
     ...(flushes === undefined ? [] : [FLUSHED_DB]),
     ...(keyGroups === undefined ? [] : [KEY_GROUP_DB]),
     ...(smallDisks === undefined ? [] : [BALLAST_DB]),
+    ...(search === undefined ? [] : [SEARCH_DB]),
   ];
   const buckets: Bucket[] = [
     { name: 'default', db: LWW_DB, conflict: 'latest' },
@@ -47,6 +39,7 @@ export function topologyOfPlan(
     ...(flushes?.isUnsharded === true ? [FLUSHED_DB] : []),
     ...(keyGroups?.secondDatabase === 'unsharded' ? [KEY_GROUP_DB] : []),
     ...(smallDisks?.isUnsharded === true ? [BALLAST_DB] : []),
+    ...(search?.isUnsharded === true ? [SEARCH_DB] : []),
   ];
   if (format !== 1) return firstTopology('sim', members, { buckets, partitionBits, replicas, unsharded });
   const others = otherCopies === undefined ? [] : [Math.min(otherCopies, members.length)];

@@ -95,6 +95,8 @@ export interface WorkloadPlan {
   readonly ranges?: { readonly operations: number } | undefined;
   /** Further clients, which follow change feeds, and the number of operations of each. */
   readonly feeds?: { readonly operations: number } | undefined;
+  /** Further clients, which write and search documents in a database of their own, and the operations of each. */
+  readonly search?: { readonly operations: number; readonly isUnsharded: boolean } | undefined;
   /** A further client, which fills the disks of some members again and again. */
   readonly smallDisks?: SmallDiskWorkloadPlan | undefined;
 }

@@ -66,6 +66,7 @@ class PlanShrinker {
         await this.#try(withWorkload(this.#plan, { keyGroups: undefined }));
       if (this.#plan.workload.feeds !== undefined) await this.#try(withWorkload(this.#plan, { feeds: undefined }));
       if (this.#plan.workload.ranges !== undefined) await this.#try(withWorkload(this.#plan, { ranges: undefined }));
+      if (this.#plan.workload.search !== undefined) await this.#try(withWorkload(this.#plan, { search: undefined }));
       await this.#fewerCollections();
       await this.#lessTracking();
       await this.#fewerOperations();

@@ -276,7 +276,7 @@ export class JsonView<T, Input = T, Fields = unknown> {
 
   /**
    * Lists the ids and values that match the filter, by default all, in the order of `orderBy` and then of their ids.
-   * Paging by `cursor` returns each value that stays unchanged exactly once. Every page reads all values of the view on
+   * Paging by `cursor` returns each value that stays unchanged exactly once. Every page tests all remaining matches on
    * the nodes. Queries see the stored JSON, without the schema's defaults. A value that is not well-formed JSON, or in
    * which a declared field has another type, fails every query with `invalid`, even with `onInvalid`. The error names
    * its key.
