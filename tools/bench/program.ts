@@ -45,6 +45,8 @@ import { SCALE_COMMAND } from './scale/options.ts';
 import { benchScale } from './scale/scale.ts';
 import { benchScript } from './script/script.ts';
 import { SCRIPT_COMMAND } from './script/options.ts';
+import { SEARCH_COMMAND } from './search/options.ts';
+import { benchSearch } from './search/search.ts';
 import { SIZE_COMMAND } from './size/options.ts';
 import { benchSize } from './size/size.ts';
 import { CLUSTER_COMMAND, RESP_COMMAND } from './throughput/options.ts';
@@ -73,6 +75,7 @@ export function benchProgram(): Command {
     PATH_COMMAND.create(benchPath),
     ENGINE_COMMAND.create(benchEngine),
     SIZE_COMMAND.create(benchSize),
+    SEARCH_COMMAND.create(benchSearch),
     RANGES_COMMAND.create(benchRanges),
     FEED_COMMAND.create(benchFeed),
     FAILOVER_COMMAND.create(benchFailover),

@@ -38,11 +38,11 @@ for (const [layout, options] of Object.entries(LAYOUTS)) {
     test('searches agree with the model while leaders are killed, and while the layout changes', async () => {
       const ring = await SimRing.start(options);
       const model = await fill(ring.pipeline('n1'));
-      for (const delayMs of [1, 4, 9]) {
+      for (const delayMs of [0.3, 1, 2]) {
         const leader = ring.leader('{b}:1') as string;
         const killed = ring.world.sleep(delayMs).then(() => ring.sim(leader).crash('process'));
         assert.deepEqual(await ring.pipeline(leader === 'n1' ? 'n2' : 'n1')(...QUERIES), answersOf(model));
-        await killed;
+        await ring.world.settle(killed);
         await ring.startNode(leader);
         await ring.world.pass(3000);
         assert.deepEqual(await ring.pipeline(leader)(COUNT), [[DOCUMENT_COUNT]]);

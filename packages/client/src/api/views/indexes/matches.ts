@@ -179,14 +179,17 @@ async function aggregate(
   options: CallOptions,
 ): Promise<readonly ScriptValue[]> {
   const deadline = new Deadline(calls, { ...options, timeoutMs: options.timeoutMs ?? calls.timeoutMs });
-  for (let creationCount = 0; ; creationCount += 1) {
+  for (let creationCount = 0; ; ) {
     const step = deadline.callOptions();
     try {
       // The node's own limit ends a search that this call has given up.
       const limit = ['TIMEOUT', String(Math.ceil(step.timeoutMs as number))];
       return listIn(await calls.sendToAnyNode([...words, ...limit], step, true));
     } catch (error) {
+      // The node has waited for the build before this reply. The deadline ends the repetitions.
+      if (hasText(error, 'the index is being built')) continue;
       if (creationCount === MAX_CREATIONS || !hasText(error, 'no such index')) throw error;
+      creationCount += 1;
     }
     try {
       await calls.sendToAnyNode(['FT.CREATE', indexName, ...definition], deadline.callOptions(), true);
