@@ -115,7 +115,8 @@ export async function composeNode(
   );
   assert(node.identity.actor === actor || entry === undefined, 'this disk belongs to another member');
   if (prepareFirst !== undefined) (await prepare(prepareFirst))();
-  for (const part of [parts.sweep, parts.collector, parts.flushCollector, parts.evictor, parts.feeds, parts.search]) part.begin();
+  for (const part of [parts.sweep, parts.collector, parts.flushCollector, parts.evictor, parts.feeds, parts.search])
+    part.begin();
   return node;
 }
 
@@ -376,7 +377,9 @@ async function standaloneForgetRule(
   const keepsExpired = (hasEvents || keyChanges.isActive || engine.reportsLiveBytes) && !engine.isFull;
   // Pending flush marks count the visible keys, and would not notice one that compaction drops. Nor would a feed,
   // or the rows of a search index.
-  const isFollowed = buckets.some(({ db }) => engine.valueCount(feedBucketOf(db)) + engine.valueCount(rowBucketOf(db)) > 0);
+  const isFollowed = buckets.some(
+    ({ db }) => engine.valueCount(feedBucketOf(db)) + engine.valueCount(rowBucketOf(db)) > 0,
+  );
   if (keepsExpired || engine.flushMarks.any || isFollowed) return { horizon, wallMs: 0 };
   keyChanges.reset('expiry');
   return { horizon, wallMs };

@@ -13,7 +13,17 @@ import { KEY_COUNT_UNCHANGED } from './commit-log/entry.ts';
 import { FORMAT_VERSION_OF_RELEASE_0_7, FORMAT_VERSION_WITH_FEEDS } from './commit-log/frame.ts';
 import type { DirectoryFormat } from './directory-format.ts';
 import type { EngineParts } from './engine-parts.ts';
-import { databaseOfBucket, type EngineKey, FIRST_COLLECTION_PAGE_BUCKET, FIRST_ROW_BUCKET, isFeedBucket, isFlushMarkBucket, isRowBucket, KEY_PREFIX_BYTES, readBucketFromKeyPrefix } from './key.ts';
+import {
+  databaseOfBucket,
+  type EngineKey,
+  FIRST_COLLECTION_PAGE_BUCKET,
+  FIRST_ROW_BUCKET,
+  isFeedBucket,
+  isFlushMarkBucket,
+  isRowBucket,
+  KEY_PREFIX_BYTES,
+  readBucketFromKeyPrefix,
+} from './key.ts';
 import type { LiveBytesReporter } from './live-bytes.ts';
 import type { Memtable } from './memtable/memtable.ts';
 import {

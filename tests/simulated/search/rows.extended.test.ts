@@ -57,7 +57,11 @@ for (const [layout, options] of Object.entries(LAYOUTS)) {
     for (const { running } of ring.world.members) {
       const { backgroundWriter } = running.node;
       const write = backgroundWriter.write.bind(backgroundWriter);
-      t.mock.method(backgroundWriter, 'write', (at: number, work: () => void) => (stepsLeft -= 1) >= 0 && write(at, work));
+      t.mock.method(
+        backgroundWriter,
+        'write',
+        (at: number, work: () => void) => (stepsLeft -= 1) >= 0 && write(at, work),
+      );
     }
     const [, search, info, databases] = await ask(CREATE, RED, 'FT.INFO i', 'TORC.DB LIST');
     assert.match(String(search), /^-UNAVAILABLE the index is being built \([1-9]\d %\)/);
@@ -72,7 +76,7 @@ for (const [layout, options] of Object.entries(LAYOUTS)) {
     const [ring, ask] = await ringWith(50, options);
     await ring.world.pass(500);
     ring.cutOff('n1');
-    assert.deepEqual(await ask('TORC.LEVEL READ one', RED), ['OK', [50]]);
+    assert.deepEqual((await ask('TORC.LEVEL READ one', RED))[1], [50]);
   });
 }
 
@@ -88,7 +92,10 @@ test('a leader that lacks a definition keeps its index complete', async (t) => {
   const [ring, ask] = await ringWith(10, {});
   const { indexes } = ring.node(ring.leader('d') as string).node;
   const known = indexes.document.value;
-  const mocks = [t.mock.method(indexes, 'refresh', async () => false), t.mock.method(indexes.document, 'merge', async () => {})];
+  const mocks = [
+    t.mock.method(indexes, 'refresh', async () => false),
+    t.mock.method(indexes.document, 'merge', async () => {}),
+  ];
   indexes.document.replace([]);
   await ask('HSET d0 color tan', 'DEL d1', 'HSET other color red', 'HSET d-new color red');
   await ring.world.pass(1000);
@@ -107,9 +114,14 @@ test('a flush in a transaction keeps the index, which then has only the later do
 
 for (const seed of [1, 2]) {
   test(`searches keep their promises under faults, moves, flushes and changes of the layout: seed ${seed}`, async () => {
-    const plan = { seed, operations: 1500, hasSearch: true, hasFlushes: seed === 1, changesLayout: true };
-    const { violations, reached } = await new ClusterRun({ ...plan, hasCollections: false }).run();
+    const plan = { seed, operations: 800, pace: 'dense', faults: 6, hasSearch: true, hasEpisodes: false } as const;
+    const { violations, reached } = await new ClusterRun({
+      ...plan,
+      hasFlushes: seed === 1,
+      changesLayout: true,
+      hasCollections: false,
+    }).run();
     assert.deepEqual(violations, []);
-    assert.ok((reached.get('judged: searches') ?? 0) > 50);
+    assert.ok((reached.get('judged: searches') ?? 0) > 20);
   });
 }

@@ -201,7 +201,9 @@ function listText(all: readonly DatabaseStatus[]): string {
     ...shardingWarnings(all),
     ...shardingLayoutChangeProblems(all.filter(({ isClosed }) => isClosed).map(({ db }) => db)),
   ];
-  const sections = [affectedCommandsText, budgetsText, levelsText, keyIndexText, searchIndexesText, feedsText].map((text) => text(all));
+  const sections = [affectedCommandsText, budgetsText, levelsText, keyIndexText, searchIndexesText, feedsText].map(
+    (text) => text(all),
+  );
   return `${renderTable(rows)}\n${notes.join('\n')}\n${sections.join('')}`;
 }
 

@@ -58,7 +58,8 @@ export function restoreIndex(call: Call, index: NewIndex): Promise<ReplyRenderer
 async function create(call: Call, index: NewIndex, mayReplace: boolean): Promise<ReplyRenderer> {
   const obstacle = await awaitRingFormats(call, 'search');
   if (obstacle !== undefined) abortCommand(obstacle);
-  if (!call.node.search.areAllowed) abortCommand('ERR a ring with more than 1024 partitions cannot have search indexes');
+  if (!call.node.search.areAllowed)
+    abortCommand('ERR a ring with more than 1024 partitions cannot have search indexes');
   const id = 1 + Math.floor(call.server.random() * (Number.MAX_SAFE_INTEGER - 1));
   const failure = await call.node.indexes.create({ ...index, id }, mayReplace);
   if (failure === 'exists') abortCommand(INDEX_EXISTS);

@@ -4,7 +4,13 @@ import { sleep } from '@torc/node/time/sleep';
 import { refuse } from '@torc/search/errors';
 import type { Statistics } from '@torc/search/query/score';
 import type { DocumentCounts } from '@torc/search/requests/info';
-import { type BuildProgress, decodeAnswer, encodeTask, type IndexAnswer, type IndexTask } from '@torc/search/requests/tasks';
+import {
+  type BuildProgress,
+  decodeAnswer,
+  encodeTask,
+  type IndexAnswer,
+  type IndexTask,
+} from '@torc/search/requests/tasks';
 import type { Pipeline } from '@torc/search/results/pipeline';
 import { PEER_LIMITS } from '@torc/wire/peer/limits';
 import { abortCommand } from '../errors.ts';

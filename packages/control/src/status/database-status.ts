@@ -138,7 +138,10 @@ export function standaloneDatabases(node: TorcNode): DatabaseStatus[] {
   });
 }
 
-function settingsOf(node: TorcNode, db: number): Pick<DatabaseStatus, 'cache' | 'levels' | 'keyIndex' | 'searchIndexes'> {
+function settingsOf(
+  node: TorcNode,
+  db: number,
+): Pick<DatabaseStatus, 'cache' | 'levels' | 'keyIndex' | 'searchIndexes'> {
   const cache = node.evictor.status().budgets.find((budget) => budget.db === db);
   const levels = node.levels.ofDatabase(db);
   const index = node.engine.parts.keyIndex.status().find((one) => one.db === db);

@@ -185,7 +185,8 @@ export class SizeLedger {
       shard.isBarren = false;
       shard.hasCandidate = true;
     }
-    if (deltaBytes >= 0 || shard.evictedPageBytes === 0 || !isCollectionPageBucket(bucket)) return this.add(shard, deltaBytes);
+    if (deltaBytes >= 0 || shard.evictedPageBytes === 0 || !isCollectionPageBucket(bucket))
+      return this.add(shard, deltaBytes);
     // A page was freed. If it belonged to an evicted collection, `discountPages` has already subtracted it.
     const settledBytes = Math.min(shard.evictedPageBytes, -deltaBytes);
     shard.evictedPageBytes -= settledBytes;

@@ -72,7 +72,8 @@ export class IndexBuilder {
   wakeLater(): void {
     const { deps, writer } = this.#parts;
     deps.recordStore.keyWrites.set('rows', writer.note);
-    if (this.#state === 'idle' || this.#state === 'busy') this.#timer ??= deps.ports.clock.setTimer(ROUND_INTERVAL_MS, () => this.wake());
+    if (this.#state === 'idle' || this.#state === 'busy')
+      this.#timer ??= deps.ports.clock.setTimer(ROUND_INTERVAL_MS, () => this.wake());
   }
 
   /** Like `wakeLater`, but postpones a scheduled round, because more changes often follow. */
@@ -175,7 +176,7 @@ export class IndexBuilder {
     for (const { groups, partition } of held) {
       const [name, term] = [`${groups.db} ${groups.first}`, deps.backgroundWriter.scope.termOf(partition)];
       const old = this.#builders.get(name);
-      if (old?.isCurrent === true && old.groups.last === groups.last) builders.set(name, old);
+      if (old?.isCurrent === true) builders.set(name, old);
       else if (term !== undefined) builders.set(name, new PartitionBuilder(this.#parts, groups, partition, term));
     }
     this.#builders = builders;
@@ -189,11 +190,9 @@ export class IndexBuilder {
   async #step(builder: PartitionBuilder): Promise<StepOutcome> {
     const { deps, work } = this.#parts;
     const { clock } = deps.ports;
-    const { db, first, last } = builder.groups;
+    const { db } = builder.groups;
     this.#requireRunning();
-    const bits = deps.backgroundWriter.scope.partitions.bitsOfDatabase(db);
-    const isWhole = last + 1 - first === 2 ** (SLOT_GROUP_BITS - bits);
-    if (!isWhole || !builder.isCurrent || clock.monotonicMs() < (this.#retryAtMs.get(builder) ?? 0)) return 'waits';
+    if (!builder.isCurrent || clock.monotonicMs() < (this.#retryAtMs.get(builder) ?? 0)) return 'waits';
     try {
       const outcome = await builder.step(this.#defined.get(db) ?? new Set());
       if (outcome === 'worked' || work.isDue()) await work.pause();

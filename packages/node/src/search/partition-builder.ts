@@ -8,7 +8,7 @@
  */
 import { latin1Text } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
-import { slotGroupOf } from '@torc/base/position';
+import { SLOT_GROUP_COUNT, slotGroupOf } from '@torc/base/position';
 import { winningSiblingIsTombstone, winningSiblingValueLength } from '@torc/base/record/encoded-record';
 import { PENDING_ROWS } from '@torc/base/row-terms';
 import { coversKey } from '@torc/search/index/schema';
@@ -20,7 +20,7 @@ import { indexPrefixOf, indexPrefixOfRow, ROW_NAME_AT, rowKeyOf } from '@torc/st
 import { RecordWalk } from '../store/record-walk.ts';
 import type { KnownIndex } from './known-indexes.ts';
 import { documentKeyOfRow, RowReader } from './row-reader.ts';
-import type { BuildRecord } from './row-store.ts';
+import { type BuildRecord, UNREADABLE } from './row-store.ts';
 import type { IndexParts, RowWriter } from './row-writer.ts';
 import type { SlicedWork } from './sliced-work.ts';
 import { isDocumentOf } from './stored-documents.ts';
@@ -71,11 +71,13 @@ export class PartitionBuilder {
     this.#refusedBatches = parts.deps.engine.refusedBatches;
   }
 
-  /** False after another leader or a rollback may have undone a write. */
+  /** False after a split or a change of the layout, or if another leader or a rollback may have undone a write. */
   get isCurrent(): boolean {
     const { backgroundWriter, engine } = this.#parts.deps;
     const { scope } = backgroundWriter;
-    const isPlaced = scope.partitions.at(this.groups.db, this.groups.first * POSITIONS_PER_SLOT_GROUP) === this.partition;
+    const { db, first, last } = this.groups;
+    const isWhole = last + 1 - first === SLOT_GROUP_COUNT >>> scope.partitions.bitsOfDatabase(db);
+    const isPlaced = isWhole && scope.partitions.at(db, first * POSITIONS_PER_SLOT_GROUP) === this.partition;
     return isPlaced && scope.termOf(this.partition) === this.term && engine.refusedBatches === this.#refusedBatches;
   }
 
@@ -86,8 +88,10 @@ export class PartitionBuilder {
   /** `defined` has the ids of the database's indexes. */
   async step(defined: ReadonlySet<number>): Promise<StepOutcome> {
     await this.#parts.store.loadBuilds(this.groups);
-    const isUnlike = ({ hasGarbage, builds }: BuildRecord): boolean =>
-      builds.keys().some((id) => !defined.has(id)) || (!hasGarbage && builds.size < defined.size);
+    const isUnlike = (record: BuildRecord): boolean =>
+      record === UNREADABLE ||
+      record.builds.keys().some((id) => !defined.has(id)) ||
+      (!record.hasGarbage && record.builds.size < defined.size);
     const unlike = this.#firstRun(isUnlike);
     if (unlike !== undefined) return this.#mayWrite(false) ? this.#list(unlike, defined) : 'waits';
     const run = this.#firstRun(({ hasGarbage, builds }) => hasGarbage || builds.values().some((isDone) => !isDone));

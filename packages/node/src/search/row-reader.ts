@@ -24,6 +24,8 @@ import type { SlicedWork } from './sliced-work.ts';
 /** Among this many candidates the next one is often near, so a few steps are tried before a seek. */
 const DENSE_CANDIDATES = 512;
 const DENSE_STEPS = 6;
+/** If the candidates exceed this part of the database's rows, a scan is faster. */
+const SCANNED_SHARE = 1 / 16;
 
 /** A scan caches its blocks if the database's rows take less than this part of the memory. */
 const CACHED_SHARE = 1 / 8;
@@ -61,8 +63,10 @@ export class RowReader {
     const isWanted = (address: number): boolean => isAmong(this.#positions, address / ADDRESSES_PER_POSITION);
     const candidates =
       plan && (await this.#fromLists((segments) => candidatesOf(plan, segments, isWanted, this.#work)));
-    this.#engine.parts.probe.reached(candidates === undefined ? 'search: rows scanned' : 'search: lists read');
-    await (candidates === undefined ? this.#scan(visit) : this.#seekEach(candidates, visit));
+    const maxCount = Math.max(DENSE_CANDIDATES, SCANNED_SHARE * this.#engine.valueCount(rowBucketOf(this.#index.db)));
+    const scans = candidates === undefined || candidates.count > maxCount;
+    this.#engine.parts.probe.reached(scans ? 'search: rows scanned' : 'search: lists read');
+    await (scans ? this.#scan(visit) : this.#seekEach(candidates, visit));
   }
 
   /** Estimates the plan's rows at all positions that this node stores. Resolves to `undefined` without lists. */

@@ -36,8 +36,10 @@ export interface BuildRecord {
 }
 
 export const NO_BUILDS: BuildRecord = { hasGarbage: false, builds: new Map() };
-/** Makes the leader free all rows of the slot group, and build its indexes again. An unreadable record counts as this. */
+/** Makes the leader free all rows of the slot group, and build its indexes again. */
 export const ALL_GARBAGE: BuildRecord = { hasGarbage: true, builds: new Map() };
+/** The record may be readable again later, so it must be replaced before a row is skipped or freed because of it. */
+export const UNREADABLE: BuildRecord = { ...ALL_GARBAGE };
 
 const VERSION = 1;
 const LOADED_AT_ONCE = 64;
@@ -104,7 +106,7 @@ export class RowStore {
     if (cached[group] !== undefined) return cached[group];
     const view = this.#view;
     const found = this.#find(buildKeyOf(db, group));
-    if (found === 'unreadable') return ALL_GARBAGE;
+    if (found === 'unreadable') return UNREADABLE;
     return (cached[group] = found ? this.#decode(view.bytes, view.start, view.end) : NO_BUILDS);
   }
 

@@ -23,7 +23,7 @@ import { indexPrefixOf, rowKeyOf } from '@torc/storage/term-index/row-key';
 import { copyToSlab } from '@torc/base/slab';
 import type { IndexDeps } from './index-deps.ts';
 import type { KnownIndex, KnownIndexes } from './known-indexes.ts';
-import { ALL_GARBAGE, PENDING_ENTRY_BYTES, type RowStore } from './row-store.ts';
+import { ALL_GARBAGE, PENDING_ENTRY_BYTES, type RowStore, UNREADABLE } from './row-store.ts';
 import type { StoredDocuments } from './stored-documents.ts';
 
 /** Published in `docs/reference/limits.md`. More of a document is read only in the background. */
@@ -134,7 +134,9 @@ export class RowWriter {
     let spareBytes = deps.recordStore.running.roomBytes;
     for (const key of keys) {
       const name = latin1Text(key.bytes);
-      for (const id of store.buildsOf(key.bucket, slotGroupOf(key.position)).builds.keys()) {
+      const record = store.buildsOf(key.bucket, slotGroupOf(key.position));
+      if (record === UNREADABLE) store.putBuilds(key.bucket, slotGroupOf(key.position), ALL_GARBAGE);
+      for (const id of record.builds.keys()) {
         const index = known.get(id);
         if (index !== undefined && !coversKey(index.schema, name)) continue;
         due.push({ key, name, id, index });
@@ -166,7 +168,8 @@ export class RowWriter {
     deps.ports.probe.reached('search: rows exceed an entry');
     for (const { bucket, position } of keys) {
       const group = slotGroupOf(position);
-      if (store.buildsOf(bucket, group).builds.size > 0) store.putBuilds(bucket, group, ALL_GARBAGE);
+      const record = store.buildsOf(bucket, group);
+      if (record === UNREADABLE || record.builds.size > 0) store.putBuilds(bucket, group, ALL_GARBAGE);
     }
   }
 
@@ -205,6 +208,9 @@ export class RowWriter {
 /** A planted bug. */
 function withoutFieldExpiries(document: Document): Document {
   if ('json' in document) return document;
-  const fields = Array.from(document.fields.entries(), ([name, { value }]) => [name, { value, expiresAtMs: 0 }] as const);
+  const fields = Array.from(
+    document.fields.entries(),
+    ([name, { value }]) => [name, { value, expiresAtMs: 0 }] as const,
+  );
   return { ...document, fields: new Map(fields) };
 }

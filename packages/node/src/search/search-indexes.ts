@@ -10,7 +10,13 @@ import { JsonError } from '@torc/json/limits';
 import { SearchError } from '@torc/search/errors';
 import { parseAggregate } from '@torc/search/requests/aggregate';
 import { parseSearch } from '@torc/search/requests/search';
-import { type BuildProgress, decodeTask, encodeAnswer, type IndexAnswer, type IndexTask } from '@torc/search/requests/tasks';
+import {
+  type BuildProgress,
+  decodeTask,
+  encodeAnswer,
+  type IndexAnswer,
+  type IndexTask,
+} from '@torc/search/requests/tasks';
 import type { SlotGroupRange } from '@torc/storage/flush-marks/mark';
 import type { EngineKey } from '@torc/storage/key';
 import type { RingPositionRange } from '@torc/wire/peer/listing-messages';
@@ -90,7 +96,11 @@ export class SearchIndexes {
     const { deps, known } = this.#parts;
     const work = slicesOfSearch(deps.ports.clock, deps.scheduler, () => scope.check());
     const isCurrent = known.get(task.indexId) !== undefined || (await deps.indexes.refresh());
-    const groups = scope.positions.map(({ from, to }) => ({ db: scope.db, first: slotGroupOf(from), last: slotGroupOf(to) }));
+    const groups = scope.positions.map(({ from, to }) => ({
+      db: scope.db,
+      first: slotGroupOf(from),
+      last: slotGroupOf(to),
+    }));
     for (const endMs = deps.ports.clock.monotonicMs() + BUILD_WAIT_MS; ;) {
       const index = known.get(task.indexId);
       if (index?.db !== scope.db && isCurrent) return { kind: 'missing' };
@@ -160,7 +170,10 @@ export class SearchIndexes {
   async #isDurable(): Promise<boolean> {
     const { engine, recordStore } = this.#parts.deps;
     this.#writer.writeNoted();
-    const batch = Math.max(this.#parts.store.lastBatch, recordStore.clockSaver.isDue ? recordStore.clockSaver.save() : 0);
+    const batch = Math.max(
+      this.#parts.store.lastBatch,
+      recordStore.clockSaver.isDue ? recordStore.clockSaver.save() : 0,
+    );
     return batch <= engine.durableBatch || engine.whenDurable(batch);
   }
 }

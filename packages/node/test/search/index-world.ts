@@ -21,7 +21,14 @@ export class IndexWorld extends NodeWorld {
   answer(query: string): Promise<IndexAnswer> {
     const args = [query, 'SORTBY', 'n', 'LIMIT', '0', '100000', 'DIALECT', '2'];
     const scope = { db: 0, positions: [{ from: 0, to: 0xffffffff }], check(): void {} };
-    const task = { kind: 'scan', command: 'search', indexId: INDEX_ID, args, spareCount: 0, statistics: undefined } as const;
+    const task = {
+      kind: 'scan',
+      command: 'search',
+      indexId: INDEX_ID,
+      args,
+      spareCount: 0,
+      statistics: undefined,
+    } as const;
     return this.scheduler.settle(this.node.search.answer(scope, task));
   }
 

@@ -57,7 +57,8 @@ for (let seed = 1; seed <= SEEDS; seed += 1) {
         assert.deepEqual(await world.find(query), expected.sort(), query);
         if (random.chance(0.15)) await world.flush();
       }
-      for (const name of Object.keys(counts) as (keyof typeof counts)[]) counts[name] += world.probe?.counts.get(name) ?? 0;
+      for (const name of Object.keys(counts) as (keyof typeof counts)[])
+        counts[name] += world.probe?.counts.get(name) ?? 0;
       await world.scheduler.settle(world.node.close());
       for (const path of world.filesOf('terms')) {
         const sizeBytes = world.disk.inspect().find((file) => file.path === path)?.sizeBytes ?? 1;

@@ -96,7 +96,10 @@ export class RingSearch {
       .toSorted((a, b) => a.from - b.from)
       .flatMap((range) => this.#sources.sharesOf({ bucket, level, deadlineMs: 0, ...range }, attempt).shares);
     const bySource = Map.groupBy(all, ({ actor, fromAnyReplica }) => `${actor} ${fromAnyReplica}`);
-    return Array.from(bySource.values(), (some) => ({ ...(some[0] as Share), ranges: some.flatMap((one) => one.ranges) }));
+    return Array.from(bySource.values(), (some) => ({
+      ...(some[0] as Share),
+      ranges: some.flatMap((one) => one.ranges),
+    }));
   }
 
   /** A source that is working moves the deadline. */
@@ -143,11 +146,14 @@ export class RingSearch {
     return task.source.begin() && (await task.source.confirm(deadlineMs)) ? reply : NOT_HERE;
   }
 
-  async #run({ bucket: db, ranges, fromAnyReplica, token, task }: QueryRequest, source: SourceCheck): Promise<ReplyBody> {
+  async #run(
+    { bucket: db, ranges, fromAnyReplica, token, task }: QueryRequest,
+    source: SourceCheck,
+  ): Promise<ReplyBody> {
     const { node, peers } = this.#deps;
     const check = (): void => {
-      // Only the first call must find this node responsible, because the reply is confirmed in the same terms.
-      const isHere = source.terms !== undefined || source.begin();
+      // A leader needs only one check here, because its reply is confirmed in the same terms.
+      const isHere = (source.terms !== undefined && !fromAnyReplica) || source.begin();
       if (!isHere || peers.isClosed || this.#tasks.get(token)?.source !== source)
         throw new Refusal('stopped', 'the search was interrupted');
     };

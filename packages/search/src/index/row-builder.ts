@@ -8,7 +8,20 @@ import { quoted, refuse } from '../errors.ts';
 import { MAX_DERIVED_ROW_BYTES, MAX_ROW_BYTES } from '../limits.ts';
 import { numberIn } from '../values.ts';
 import { type Document, elementsOf, expiryOf, type Item, itemsAt, textOf } from './document.ts';
-import { GAP, MISSING, NUMBER, PENDING_ROW, Row, RowWriter, SORT_NUMBER, SORT_OMITTED, SORT_TEXT, STEM, VECTOR, WORD } from './row.ts';
+import {
+  GAP,
+  MISSING,
+  NUMBER,
+  PENDING_ROW,
+  Row,
+  RowWriter,
+  SORT_NUMBER,
+  SORT_OMITTED,
+  SORT_TEXT,
+  STEM,
+  VECTOR,
+  WORD,
+} from './row.ts';
 import { type Field, foldsSortValue, type JsonType, type Schema } from './schema.ts';
 import { sortableNumber, sortablePlace } from './terms.ts';
 import { storedVector, storedVectorOfJson, type VectorSpace } from './vectors.ts';

@@ -65,7 +65,8 @@ export class Row implements RowHeader {
   #stepCount = 0;
 
   constructor(bytes: Uint8Array, start = 0, end: number = bytes.length) {
-    if (end - start < ROW_HEADER_BYTES || bytes[start] !== ROW_VERSION) throw new CodecError('a search row has a bad header');
+    if (end - start < ROW_HEADER_BYTES || bytes[start] !== ROW_VERSION)
+      throw new CodecError('a search row has a bad header');
     this.bytes = bytes;
     this.#rowStart = start;
     this.#rowEnd = end;

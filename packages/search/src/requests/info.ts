@@ -33,7 +33,13 @@ const HNSW_OPTIONS = [
   ['EF_CONSTRUCTION', 'ef_construction', 200],
 ] as const;
 
-export function writeInfoReply(reply: ReplyBuffer, name: string, schema: Schema, counts: DocumentCounts, builtShare = 1): void {
+export function writeInfoReply(
+  reply: ReplyBuffer,
+  name: string,
+  schema: Schema,
+  counts: DocumentCounts,
+  builtShare = 1,
+): void {
   const { source, prefixes, score, stopWords } = schema;
   const definition = { key_type: source, prefixes, default_score: { double: score } };
   const hasOwnStopWords = stopWords.symmetricDifference(new Set(DEFAULT_STOP_WORDS)).size > 0;

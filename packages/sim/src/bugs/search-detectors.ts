@@ -15,7 +15,15 @@ const searchingRun: BugDetector = {
   name: 'ring run: searches keep their promises',
   cost: 20,
   run: async (seed, planted) => {
-    const plan = { seed, operations: 1200, pace: 'dense', dcs: 1, changes: 0, faults: 2, hasCollections: false } as const;
+    const plan = {
+      seed,
+      operations: 1200,
+      pace: 'dense',
+      dcs: 1,
+      changes: 0,
+      faults: 2,
+      hasCollections: false,
+    } as const;
     const run = new ClusterRun({ ...plan, hasSearch: true, takesDisks: false, hasEpisodes: false, planted });
     return (await run.run()).violations;
   },

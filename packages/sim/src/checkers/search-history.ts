@@ -60,5 +60,7 @@ export function checkSearch(
 function statesDuring(search: SearchObservation, writes: readonly DocumentWrite[]): (DocumentState | undefined)[] {
   const acknowledged = writes.filter(({ isCertain, endedMs }) => isCertain && endedMs < search.sentMs);
   const lastSentMs = Math.max(...acknowledged.map(({ sentMs }) => sentMs));
-  return writes.flatMap(({ sentMs, endedMs, state }) => (sentMs <= search.endedMs && endedMs >= lastSentMs ? [state] : []));
+  return writes.flatMap(({ sentMs, endedMs, state }) =>
+    sentMs <= search.endedMs && endedMs >= lastSentMs ? [state] : [],
+  );
 }

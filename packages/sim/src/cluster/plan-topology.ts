@@ -6,7 +6,17 @@ import type { ReplicationFactor } from '@torc/cluster/topology/replication-facto
 import type { Topology } from '@torc/cluster/topology/topology';
 import type { Bucket } from '@torc/node/bucket';
 import { firstTopology } from '@torc/ring/membership/first-topology';
-import { BALLAST_DB, cacheDatabaseOf, CUSTOM_REPLICA_COUNT_DB, FLUSHED_DB, KEY_GROUP_DB, LWW_DB, SEARCH_DB, SECOND_TRANSACTION_DB, SIBLING_VALUES_DB } from './buckets.ts';
+import {
+  BALLAST_DB,
+  cacheDatabaseOf,
+  CUSTOM_REPLICA_COUNT_DB,
+  FLUSHED_DB,
+  KEY_GROUP_DB,
+  LWW_DB,
+  SEARCH_DB,
+  SECOND_TRANSACTION_DB,
+  SIBLING_VALUES_DB,
+} from './buckets.ts';
 import { buildInitialTopology } from './cluster-world.ts';
 import type { ClusterPlan, ClusterShapePlan, WorkloadPlan } from './plan.ts';
 

@@ -10,7 +10,12 @@ import { isRowBucket } from '@torc/storage/key';
 import { nameFilesIn } from '@torc/storage/sstable/names';
 import { ErrorReply, type Reply } from '@torc/wire/resp/reply';
 import { problemOfRows } from '../checkers/index-rows.ts';
-import { checkSearch, type DocumentState, type DocumentWrite, type SearchObservation } from '../checkers/search-history.ts';
+import {
+  checkSearch,
+  type DocumentState,
+  type DocumentWrite,
+  type SearchObservation,
+} from '../checkers/search-history.ts';
 import type { SimRandom } from '../random.ts';
 import { bytesToText, SEARCH_DB } from './buckets.ts';
 import { createBurstPacer } from './bursts.ts';
@@ -37,7 +42,11 @@ const HASH_SCHEMA = 'ON HASH PREFIX 1 h: SCHEMA color TAG version NUMERIC body T
 /** `again` is dropped now and then. */
 const INDEXES = [
   { name: 'hashes', prefix: 'h:', definition: HASH_SCHEMA },
-  { name: 'json', prefix: 'j:', definition: 'ON JSON PREFIX 1 j: SCHEMA $.color AS color TAG $.version AS version NUMERIC' },
+  {
+    name: 'json',
+    prefix: 'j:',
+    definition: 'ON JSON PREFIX 1 j: SCHEMA $.color AS color TAG $.version AS version NUMERIC',
+  },
   { name: 'again', prefix: 'h:', definition: HASH_SCHEMA },
 ] as const;
 
@@ -83,7 +92,9 @@ export class SearchWorkload {
       const problem = checkSearch(search, this.#writes, this.#flushes);
       return problem === undefined ? [] : `${search.query} at ${search.sentMs} ms ${problem}`;
     });
-    return [...problems.slice(0, 3), ...(unsettled ? [`after healing, ${unsettled}`] : [])].map((one) => `search: ${one}`);
+    return [...problems.slice(0, 3), ...(unsettled ? [`after healing, ${unsettled}`] : [])].map(
+      (one) => `search: ${one}`,
+    );
   }
 
   async #runClient(client: number): Promise<void> {
@@ -127,13 +138,23 @@ export class SearchWorkload {
   }
 
   async #writeLoose(random: SimRandom): Promise<void> {
-    const [key, other, ms] = [random.pick(LOOSE_KEYS), random.pick(LOOSE_KEYS), String(1 + random.below(MAX_EXPIRY_MS))];
+    const [key, other, ms] = [
+      random.pick(LOOSE_KEYS),
+      random.pick(LOOSE_KEYS),
+      String(1 + random.below(MAX_EXPIRY_MS)),
+    ];
     const write = commandsToWrite(key, this.#drawState(random), random).at(-1) as string[];
     const hinted = random.pick([
       ['DEL', key],
       ['SET', key, 'a string', 'PX', ms],
     ]);
-    const edits = [write, write, ['PEXPIRE', key, ms], ['HPEXPIRE', key, ms, 'FIELDS', '1', 'color'], ['RENAME', key, other]];
+    const edits = [
+      write,
+      write,
+      ['PEXPIRE', key, ms],
+      ['HPEXPIRE', key, ms, 'FIELDS', '1', 'color'],
+      ['RENAME', key, other],
+    ];
     const isHint = random.chance(0.15);
     await this.#send({ commands: [isHint ? hinted : random.pick(edits)], level: isHint ? 'one' : 'strict' });
   }
@@ -150,13 +171,25 @@ export class SearchWorkload {
     const { scheduler, probe } = this.#world;
     const sentMs = scheduler.nowMs();
     const content = hasContent ? ['RETURN', '2', 'color', 'version'] : ['NOCONTENT'];
-    const reply = await this.#ask(['FT.SEARCH', index.name, query, ...content, 'LIMIT', '0', '10000', 'TIMEOUT', '5000']);
+    const reply = await this.#ask([
+      'FT.SEARCH',
+      index.name,
+      query,
+      ...content,
+      'LIMIT',
+      '0',
+      '10000',
+      'TIMEOUT',
+      '5000',
+    ]);
     if (reply instanceof ErrorReply && reply.text.includes('no such index'))
       await this.#ask(['FT.CREATE', index.name, ...index.definition.split(' ')]);
     if (reply === undefined || !isArrayReply(reply)) return undefined;
     const [count, ...items] = reply;
     const hits = items.flatMap((item, at) =>
-      item instanceof Uint8Array ? { name: bytesToText(item), ...(hasContent && { state: stateOf(items[at + 1]) }) } : [],
+      item instanceof Uint8Array
+        ? { name: bytesToText(item), ...(hasContent && { state: stateOf(items[at + 1]) }) }
+        : [],
     );
     const { prefix } = index;
     const search = { query, matches, prefix, sentMs, endedMs: scheduler.nowMs(), count: Number(count), hits };
@@ -206,7 +239,8 @@ export class SearchWorkload {
   #corruptTermFile(random: SimRandom): void {
     const { disk, member } = random.pick(this.#world.members);
     const isTermFile = (path: string): boolean => nameFilesIn([path]).some(({ db }) => isRowBucket(db));
-    const files = member === undefined ? [] : disk.inspect().filter((file) => isTermFile(file.path) && file.sizeBytes > 0);
+    const files =
+      member === undefined ? [] : disk.inspect().filter((file) => isTermFile(file.path) && file.sizeBytes > 0);
     if (files.length === 0) return;
     const { path, sizeBytes } = random.pick(files);
     disk.flipBit(path, random.below(sizeBytes), random.below(8));
@@ -214,7 +248,13 @@ export class SearchWorkload {
 
   async #send(batch: Pick<CommandBatch, 'commands'> & Partial<CommandBatch>): Promise<CommandBatchResult> {
     const connection = this.#connect();
-    const result = await sendCommands(connection, { db: SEARCH_DB, level: 'strict', form: 'alone', keys: [], ...batch });
+    const result = await sendCommands(connection, {
+      db: SEARCH_DB,
+      level: 'strict',
+      form: 'alone',
+      keys: [],
+      ...batch,
+    });
     connection.close();
     return result;
   }
@@ -246,7 +286,13 @@ function queryOfColor(color: string): Query {
 
 /** A long body gives a hash pages. */
 function commandsToWrite(key: string, state: DocumentState | undefined, random: SimRandom): string[][] {
-  if (state === undefined) return [random.pick([['DEL', key], ['UNLINK', key]])];
+  if (state === undefined)
+    return [
+      random.pick([
+        ['DEL', key],
+        ['UNLINK', key],
+      ]),
+    ];
   const body = random.chance(0.1) ? 'word '.repeat(300) : 'word';
   const write = key.startsWith('j:')
     ? ['JSON.SET', key, '$', JSON.stringify({ ...state, body })]
@@ -256,7 +302,8 @@ function commandsToWrite(key: string, state: DocumentState | undefined, random: 
 
 /** A field that has expired is missing. */
 function stateOf(content: Reply | undefined): DocumentState {
-  const texts = content !== undefined && isArrayReply(content) ? content.map((one) => bytesToText(one as Uint8Array)) : [];
+  const texts =
+    content !== undefined && isArrayReply(content) ? content.map((one) => bytesToText(one as Uint8Array)) : [];
   const valueOf = (name: string): string => (texts.includes(name) ? (texts[texts.indexOf(name) + 1] as string) : '');
   return { color: valueOf('color'), version: Number(valueOf('version')) };
 }

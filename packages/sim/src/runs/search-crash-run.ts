@@ -26,7 +26,13 @@ const DEFINITION = 'ON JSONSTRING PREFIX 1 d SCHEMA $.color AS color TAG'.split(
 const SILENT = { durable(): void {}, refused(): void {}, stopped(): void {} };
 const OPTIONS: NodeOptions = {
   ...DEFAULT_NODE_OPTIONS,
-  engine: { ...DEFAULT_NODE_OPTIONS.engine, reserveBytes: 0, aheadBytes: 0, memtableBytes: 1 << 20, memoryBytes: 1 << 24 },
+  engine: {
+    ...DEFAULT_NODE_OPTIONS.engine,
+    reserveBytes: 0,
+    aheadBytes: 0,
+    memtableBytes: 1 << 20,
+    memoryBytes: 1 << 24,
+  },
 };
 
 export function runSearchCrashes(seed: number, planted: readonly PlantedBug[] = []): Promise<readonly string[]> {

@@ -4,7 +4,16 @@
  */
 import { printableText, readU32BigEndian } from '@torc/base/bytes';
 import { ringPositionOf, SLOT_COUNT, SLOT_GROUP_COUNT, slotOf } from '@torc/base/position';
-import { databaseOfBucket, isCollectionPageBucket, isFeedBucket, isFlushMarkBucket, isRowBucket, isTransactionBucket, KEY_PREFIX_BYTES, type KeyRange } from '../key.ts';
+import {
+  databaseOfBucket,
+  isCollectionPageBucket,
+  isFeedBucket,
+  isFlushMarkBucket,
+  isRowBucket,
+  isTransactionBucket,
+  KEY_PREFIX_BYTES,
+  type KeyRange,
+} from '../key.ts';
 import { ROW_NAME_AT } from '../term-index/row-key.ts';
 
 const SHOWN_BYTES = 40;

@@ -53,7 +53,11 @@ export async function nameFileJob(
     const range = keyRangeOfBucket(job.db);
     const hasRows = isRowBucket(job.db);
     const blocks: BlockSource = { acceptsStub: () => !hasRows, peek: (owner, handle) => reader.peek(owner, handle) };
-    const cursor = new BoundedCursor(new TableCursor(table, withStubsOutside([range], blocks), job.holes), range, job.holes);
+    const cursor = new BoundedCursor(
+      new TableCursor(table, withStubsOutside([range], blocks), job.holes),
+      range,
+      job.holes,
+    );
     removeIfPossible(disk, [path]);
     writer = new TableWriter(ports, { ...id, path }, { ...job.settings, filterBitsPerKey: 0 });
     if (hasRows) await writeTerms(cursor, job, writer, pace);

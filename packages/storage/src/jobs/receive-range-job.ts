@@ -152,7 +152,9 @@ class IncomingTransfer {
     recordEnd: number,
   ): void {
     this.#table ??= this.#beginTable();
-    const version = isRowBucket(readBucketFromKeyPrefix(keyBytes, keyStart)) ? FORMAT_VERSION_OF_RELEASE_0_7 : formatVersionOfRecord(recordBytes[recordStart] as number, recordBytes[recordStart + 1] as number);
+    const version = isRowBucket(readBucketFromKeyPrefix(keyBytes, keyStart))
+      ? FORMAT_VERSION_OF_RELEASE_0_7
+      : formatVersionOfRecord(recordBytes[recordStart] as number, recordBytes[recordStart + 1] as number);
     this.#formatVersion = Math.max(this.#formatVersion, version);
     this.#table.skipsCodec = this.#skipsCodec;
     this.#table.add(keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd);

@@ -50,7 +50,11 @@ export function discardDamagedRangesWithin(engine: Engine, garbage: KeyRange): P
  * Adds the ranges that `select` returns to each table's holes. A mark of damage ends once holes cover it. With
  * `affectsRows`, the rows of search indexes may afterwards differ from their documents.
  */
-function discard(engine: Engine, affectsRows: boolean, select: (placed: ManifestTable) => readonly KeyRange[]): Promise<boolean> {
+function discard(
+  engine: Engine,
+  affectsRows: boolean,
+  select: (placed: ManifestTable) => readonly KeyRange[],
+): Promise<boolean> {
   const { compactor, manifest, versionSet, records, memtables } = engine.parts;
   const doubtRows = (): void => {
     const hasRows = [...engine.parts.counts.all()].some(([bucket, count]) => isRowBucket(bucket) && count !== 0);

@@ -19,7 +19,16 @@ import { KEY_COUNT_DECREMENT, KEY_COUNT_INCREMENT, KEY_COUNT_UNCHANGED } from '.
 import { FORMAT_VERSION_OF_RELEASE_0_4 } from '../commit-log/frame.ts';
 import type { BlockRequest } from '../cursor.ts';
 import type { Engine } from '../engine.ts';
-import { databaseOfBucket, type EngineKey, FIRST_COLLECTION_PAGE_BUCKET, isDataBucket, isFlushMarkBucket, KEY_PREFIX_BYTES, type KeyRange, readBucketFromKeyPrefix } from '../key.ts';
+import {
+  databaseOfBucket,
+  type EngineKey,
+  FIRST_COLLECTION_PAGE_BUCKET,
+  isDataBucket,
+  isFlushMarkBucket,
+  KEY_PREFIX_BYTES,
+  type KeyRange,
+  readBucketFromKeyPrefix,
+} from '../key.ts';
 import { RecordView } from '../read/record-view.ts';
 import { cursorOverCurrentData } from '../read/snapshot.ts';
 import { type PendingFlushStamps, UNREADABLE_MARK } from '../flush-marks/hiding-cursor.ts';

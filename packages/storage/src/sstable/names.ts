@@ -39,6 +39,8 @@ export function nameFileName({ table, db }: NameFilePlace): string {
 export function nameFilesIn(names: readonly string[]): NameFilePlace[] {
   return names.flatMap((name) => {
     const [, kind, table, db] = NAME_FILE.exec(name) ?? [];
-    return table === undefined ? [] : [{ table: Number(table), db: kind === 'terms' ? rowBucketOf(Number(db)) : Number(db) }];
+    return table === undefined
+      ? []
+      : [{ table: Number(table), db: kind === 'terms' ? rowBucketOf(Number(db)) : Number(db) }];
   });
 }

@@ -31,7 +31,10 @@ export const MAX_COUNTED_TERMS = 1024;
 const TERM_BYTES = 96;
 const ADDRESS_BYTES = 12;
 
-export type StoredEntry = Pick<Cursor, 'keyBytes' | 'keyStart' | 'keyEnd' | 'recordBytes' | 'recordStart' | 'recordEnd'>;
+export type StoredEntry = Pick<
+  Cursor,
+  'keyBytes' | 'keyStart' | 'keyEnd' | 'recordBytes' | 'recordStart' | 'recordEnd'
+>;
 
 export class Postings {
   sizeBytes = 0;

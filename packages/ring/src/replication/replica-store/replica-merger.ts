@@ -8,7 +8,14 @@ import {
   type ReplicaToMergeIntoLeader,
   type RecordPageForKeyRange,
 } from '@torc/cluster/replication/changes';
-import { EngineKey, isCollectionPageBucket, isFeedBucket, isFlushMarkBucket, isRowBucket, isTransactionBucket } from '@torc/storage/key';
+import {
+  EngineKey,
+  isCollectionPageBucket,
+  isFeedBucket,
+  isFlushMarkBucket,
+  isRowBucket,
+  isTransactionBucket,
+} from '@torc/storage/key';
 import type { NodeParts } from '@torc/node/node-parts';
 import type { LocalRecordOverwriter } from '@torc/node/store/local-record-overwriter';
 import { KeyConflict } from '@torc/node/store/slot-locks';

@@ -179,7 +179,7 @@ async function aggregate(
   options: CallOptions,
 ): Promise<readonly ScriptValue[]> {
   const deadline = new Deadline(calls, { ...options, timeoutMs: options.timeoutMs ?? calls.timeoutMs });
-  for (let creationCount = 0; ; ) {
+  for (let creationCount = 0; ;) {
     const step = deadline.callOptions();
     try {
       // The node's own limit ends a search that this call has given up.
