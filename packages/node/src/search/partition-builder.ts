@@ -123,7 +123,7 @@ export class PartitionBuilder {
   /** An index is listed only after all garbage is gone, because some of that may be its own rows from before. */
   async #list(run: Run, defined: ReadonlySet<number>): Promise<StepOutcome> {
     const { record } = run;
-    const undefinedIds = [...record.builds.keys().filter((id) => !defined.has(id))];
+    const undefinedIds = [...record.builds.keys()].filter((id) => !defined.has(id));
     if (undefinedIds.length > 0 && !(await this.#parts.areDropped(undefinedIds))) return 'waits';
     const hasGarbage = record.hasGarbage || undefinedIds.length > 0;
     const builds = new Map(record.builds.entries().filter(([id]) => defined.has(id)));

@@ -119,7 +119,7 @@ export class ClusterRun {
   constructor(options: ClusterRunOptions) {
     const plan = 'plan' in options ? options.plan : generatePlan(options);
     const random = new SimRandom(plan.seed).fork('cluster run');
-    const { collections, flushes, tracking, transactions, watches } = plan.workload;
+    const { collections, eviction, flushes, tracking, transactions, watches } = plan.workload;
     const hasOverload = plan.faults.some(({ kind }) => kind === 'overload');
     const hasUsers = plan.faults.some(({ kind }) => kind === 'user-change');
     const cpu = { ...EPISODE_CPU, isActive: () => this.#overloads?.isActive === true };
@@ -150,7 +150,6 @@ export class ClusterRun {
       print: options.print,
       reportViolation: (what) => this.#violations.push(what),
     });
-    const { eviction } = plan.workload;
     this.#eviction = eviction && new EvictionWorkload(plan, eviction, this.#world, random.fork('eviction'));
     this.#overloads = hasOverload ? this.#createOverloads() : undefined;
     this.#settings = new SettingChanges(this.#world, random.fork('settings'), this.#eviction);

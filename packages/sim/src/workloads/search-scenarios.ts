@@ -1,5 +1,6 @@
 /** One scripted schedule for each rule of rows that random runs rarely reach. Each scenario judges only replies. */
-import { CodecError, InvariantError } from '@torc/base/errors';
+import { InvariantError } from '@torc/base/assert';
+import { CodecError } from '@torc/base/errors';
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { TransactionRing, UNSHARDED_DB } from './transaction-ring.ts';
 
