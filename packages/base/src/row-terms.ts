@@ -18,9 +18,11 @@ export const LAST_TERM_KIND = 4;
 export const MAX_TERM_BYTES = 128;
 export const TERM_PREFIX_BYTES = 2;
 
-/** Every row has exactly one of these three terms. No entry has the kind 0, so they differ from all others. */
+/** Every row has exactly one of these four terms. No entry has the kind 0, so they differ from all others. */
 export const INDEXED_ROWS = '\0\0i';
 export const PENDING_ROWS = '\0\0p';
+/** Lists the pending rows that no background job completes. It is the term after `PENDING_ROWS`. */
+export const UNSTORABLE_ROWS = '\0\0p\0';
 /** Lists the documents that `FT.INFO` counts in `hash_indexing_failures`. */
 export const FAILED_ROWS = '\0\0f';
 
@@ -33,7 +35,7 @@ export function termOf(field: number, kind: number, value: string): string {
   return String.fromCharCode(field, kind) + value.slice(0, MAX_TERM_BYTES - TERM_PREFIX_BYTES);
 }
 
-/** These terms follow `PENDING_ROWS` in the order of time, so one range has all pending and all outdated rows. */
+/** These terms follow `UNSTORABLE_ROWS` in the order of time, so one range has all pending and all outdated rows. */
 export function termOfExpiry(validUntilMs: number): string {
   const digits = [6, 5, 4, 3, 2, 1, 0].map((place) => Math.floor(validUntilMs / 256 ** place) % 256);
   return PENDING_ROWS + String.fromCharCode(...digits);
@@ -41,7 +43,7 @@ export function termOfExpiry(validUntilMs: number): string {
 
 /** A term may be visited repeatedly. Throws a `CodecError` if the row is malformed. */
 export function forEachTermOfRow(bytes: Uint8Array, start: number, end: number, visit: (term: string) => void): void {
-  if (isPendingRow(start, end)) return visit(PENDING_ROWS);
+  if (isPendingRow(start, end)) return visit(start === end ? PENDING_ROWS : UNSTORABLE_ROWS);
   const reader: ByteReader = new ByteReader('search row', bytes, start, end);
   reader.take(ROW_HEADER_BYTES);
   reader.require(bytes[start] === ROW_VERSION, 'unknown version');

@@ -17,6 +17,8 @@ import { type BuilderParts, PartitionBuilder, type StepOutcome } from './partiti
 import { ALL_GARBAGE } from './row-store.ts';
 import type { IndexParts, RowWriter } from './row-writer.ts';
 import { SlicedWork } from './sliced-work.ts';
+import type { KnownIndex } from './known-indexes.ts';
+import { RowReader } from './row-reader.ts';
 
 /** The interval between rounds. A follower polls too, because it may become the leader. */
 const ROUND_INTERVAL_MS = 200;
@@ -26,6 +28,8 @@ const SLOW_COMMIT_MS = 250;
 
 /** The delay before a partition whose step has met a damaged block gets another. */
 const DAMAGE_RETRY_MS = 10_000;
+
+const DIGEST_FOR_MS = 60_000;
 
 interface HeldPart {
   readonly groups: SlotGroupRange;
@@ -42,6 +46,7 @@ export class IndexBuilder {
   #definitions: unknown;
   /** The ids that a majority lacked, since the last change of the definitions. */
   readonly #dropped = new Set<number>();
+  readonly #queried = new Map<number, { readonly id: number; readonly untilMs: number }>();
   #state: 'new' | 'idle' | 'busy' | 'closed' = 'new';
   #isWakeDue = false;
   #timer: Timer | undefined;
@@ -110,6 +115,21 @@ export class IndexBuilder {
     this.#state = 'closed';
     this.#timer?.cancel();
     return this.#round;
+  }
+
+  /** Whether this node leads all these slot groups, and has completed the index's pending rows in them. */
+  hasCompleted(id: number, { db, first, last }: SlotGroupRange): boolean {
+    for (let group = first; group <= last;) {
+      const builder = this.#builders.get(`${db} ${group}`);
+      if (builder?.hasCompleted(id) !== true) return false;
+      group = builder.groups.last + 1;
+    }
+    return true;
+  }
+
+  /** For a while, each round then digests the memtables, so that the next query need not. */
+  noteQuery({ db, id }: KnownIndex): void {
+    this.#queried.set(db, { id, untilMs: this.#parts.deps.ports.clock.monotonicMs() + DIGEST_FOR_MS });
   }
 
   /** The parts of a database of which this node has a replica. */
@@ -184,7 +204,18 @@ export class IndexBuilder {
       this.#requireRunning();
       await store.loadBuilds(groups);
     }
+    await this.#digestMemtables();
     return [...builders.values()];
+  }
+
+  async #digestMemtables(): Promise<void> {
+    const { deps, known, work } = this.#parts;
+    for (const [db, { id, untilMs }] of this.#queried) {
+      const index = deps.ports.clock.monotonicMs() < untilMs ? known.get(id) : undefined;
+      this.#requireRunning();
+      if (index === undefined) this.#queried.delete(db);
+      else await RowReader.digest(deps.engine, index, work);
+    }
   }
 
   async #step(builder: PartitionBuilder): Promise<StepOutcome> {

@@ -7,7 +7,7 @@ import type { Document } from '@torc/search/index/document';
 import { Row } from '@torc/search/index/row';
 import { deriveRowForQuery } from '@torc/search/index/row-builder';
 import { coversKey } from '@torc/search/index/schema';
-import { type Plan, planCandidates, singleTerm } from '@torc/search/query/plan';
+import { EVERY_ROW, type Plan, planCandidates, singleTerm } from '@torc/search/query/plan';
 import { plansToCount, type Statistics } from '@torc/search/query/score';
 import { StatisticsCounter } from '@torc/search/query/statistics';
 import { EVERYTHING } from '@torc/search/query/tree';
@@ -26,7 +26,7 @@ import { type Selection, selectionOf } from './stored-documents.ts';
 
 /** Published in `docs/reference/limits.md`. The statistics of more rows are estimated from the lists. */
 const MAX_MEASURED_ROWS = 4096;
-const SAMPLE = { rows: 256, keepMs: 10_000 };
+const SAMPLE = { rows: 256, keepMs: 1000 };
 
 /** Returns false if it needs the document, and is then called again with it. */
 type RowConsumer = (name: string, stamp: number, row: Row, document?: Document) => boolean;
@@ -35,6 +35,8 @@ export interface QueryContext {
   readonly index: KnownIndex;
   readonly reader: RowReader;
   readonly work: SlicedWork;
+  /** See `planCandidates`. */
+  readonly areCompleted: boolean;
   /** Called with the key of a row that has outlived its document. */
   readonly onExpired: ((key: EngineKey) => Promise<void>) | undefined;
 }
@@ -64,11 +66,11 @@ export class IndexQuery {
 
   async measure({ query: { filter } }: Pipeline): Promise<Statistics> {
     const { reader } = this.#context;
-    const rowCount = await reader.estimate();
-    if (rowCount !== undefined && rowCount > MAX_MEASURED_ROWS) {
+    const estimate = await this.#estimate();
+    if (estimate !== undefined && (await reader.hasLists())) {
       const candidateCounts: number[] = [];
       for (const plan of plansToCount(filter)) candidateCounts.push((await reader.estimate(plan)) ?? 0);
-      return { rowCount, totalLength: rowCount * (await this.#averageLength()), candidateCounts };
+      return { rowCount: estimate.rowCount, totalLength: estimate.totalLength, candidateCounts };
     }
     const counter = new StatisticsCounter(filter);
     await this.#visit(this.#planOf(EVERYTHING, false), (_name, _stamp, row) => {
@@ -103,22 +105,25 @@ export class IndexQuery {
   }
 
   #planOf(filter: Pipeline['query']['filter'], withFailed: boolean): Plan {
-    const plan = planCandidates(filter, this.#nowMs);
+    const plan = planCandidates(filter, this.#nowMs, this.#context.areCompleted);
     return withFailed ? { kind: 'union', children: [plan, singleTerm(FAILED_ROWS)] } : plan;
   }
 
-  async #averageLength(): Promise<number> {
+  /** Resolves to `undefined` if the index is small, or has no lists. */
+  async #estimate(): Promise<KnownIndex['estimate']> {
     const { index, reader } = this.#context;
     const nowMs = this.#parts.deps.ports.clock.monotonicMs();
-    if (index.sample !== undefined && nowMs < index.sample.untilMs) return index.sample.averageLength;
+    if (index.estimate !== undefined && nowMs < index.estimate.untilMs) return index.estimate;
+    const rowCount = (await reader.estimate(EVERY_ROW)) ?? 0;
+    if (rowCount <= MAX_MEASURED_ROWS) return undefined;
     let [count, sum] = [0, 0];
     await reader.visit(undefined, (cursor) => {
       const row = rowAt(cursor);
       if (row?.hasFailed === false) [count, sum] = [count + 1, sum + row.length];
       return count === SAMPLE.rows;
     });
-    index.sample = { averageLength: Math.max(1, sum / Math.max(1, count)), untilMs: nowMs + SAMPLE.keepMs };
-    return index.sample.averageLength;
+    const totalLength = rowCount * Math.max(1, sum / Math.max(1, count));
+    return (index.estimate = { rowCount, totalLength, untilMs: nowMs + SAMPLE.keepMs });
   }
 
   #visit(plan: Plan, consume: RowConsumer): Promise<void> {

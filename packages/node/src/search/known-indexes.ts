@@ -12,8 +12,8 @@ export class KnownIndex {
   readonly schema: Schema;
   /** The part of a document from which its row derives. */
   readonly selection: Selection;
-  /** An estimate of the rows' average `length`, for an index that is too large to measure for each query. */
-  sample: { readonly averageLength: number; readonly untilMs: number } | undefined;
+  /** The estimated statistics of an index that is too large to measure for each query. */
+  estimate: { readonly rowCount: number; readonly totalLength: number; readonly untilMs: number } | undefined;
 
   constructor({ id, db, args }: IndexDefinition) {
     this.id = id;

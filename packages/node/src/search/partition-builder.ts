@@ -51,6 +51,20 @@ interface Listing {
   readonly next: EngineKey | undefined;
 }
 
+interface PendingRow {
+  readonly key: EngineKey;
+  readonly rowKey: Uint8Array;
+}
+
+/** One search for the pending rows of an index. */
+interface PendingPass {
+  readonly id: number;
+  /** The next one is at the end. */
+  listed: PendingRow[];
+  last: PendingRow | undefined;
+  hasListedAll: boolean;
+}
+
 export class PartitionBuilder {
   readonly groups: SlotGroupRange;
   readonly partition: number;
@@ -61,7 +75,9 @@ export class PartitionBuilder {
   #resume: { readonly record: BuildRecord; readonly key: EngineKey } | undefined;
   /** The indexes that have had no pending row since their last search for them began. */
   readonly #withoutPending = new Set<number>();
-  #pendingPass: { readonly id: number; readonly after: Uint8Array | undefined; readonly position: number } | undefined;
+  #pendingPass: PendingPass | undefined;
+  /** The indexes in which a pending row has been left because of damage. */
+  readonly #withDamage = new Set<number>();
 
   constructor(parts: BuilderParts, groups: SlotGroupRange, partition: number, term: object) {
     this.#parts = parts;
@@ -83,6 +99,11 @@ export class PartitionBuilder {
 
   notePending(id: number): void {
     this.#withoutPending.delete(id);
+  }
+
+  /** Whether it is certain that no row of the index waits to be completed. */
+  hasCompleted(id: number): boolean {
+    return this.#withoutPending.has(id) && this.#pendingPass?.id !== id && !this.#withDamage.has(id) && this.isCurrent;
   }
 
   /** `defined` has the ids of the database's indexes. */
@@ -232,16 +253,20 @@ export class PartitionBuilder {
   async #completePending(id: number): Promise<StepOutcome> {
     const index = this.#parts.known.get(id);
     if (this.#pendingPass === undefined) this.#withoutPending.add(id);
-    const pass = this.#pendingPass ?? { id, after: undefined, position: this.groups.first * POSITIONS_PER_SLOT_GROUP };
-    this.#pendingPass = pass;
-    const rows = index === undefined ? [] : await this.#listPending(index, pass.position, pass.after);
-    if (rows === undefined) return 'worked';
-    for (const { key, rowKey } of rows) {
-      if (!(await this.#complete(index as KnownIndex, key))) return 'waits';
-      this.#pendingPass = { id, after: rowKey, position: key.position };
+    const pass = (this.#pendingPass ??= { id, listed: [], last: undefined, hasListedAll: false });
+    if (index !== undefined && pass.listed.length === 0 && !pass.hasListedAll) {
+      const from = pass.last?.key.position ?? this.groups.first * POSITIONS_PER_SLOT_GROUP;
+      const listing = await this.#listPending(index, from, pass.last?.rowKey);
+      if (listing === undefined) return 'worked';
+      [pass.listed, pass.last, pass.hasListedAll] = [listing.rows.toReversed(), listing.rows.at(-1), !listing.isCut];
     }
-    if (rows.length < STEP.rows) this.#pendingPass = undefined;
-    return 'worked';
+    for (let count = 0; index !== undefined && pass.listed.length > 0 && count < STEP.rows; count += 1) {
+      if (!(await this.#complete(index, (pass.listed.at(-1) as PendingRow).key))) return 'waits';
+      pass.listed.pop();
+    }
+    if (index === undefined) this.#withoutPending.delete(id);
+    if (index === undefined || (pass.hasListedAll && pass.listed.length === 0)) this.#pendingPass = undefined;
+    return index === undefined ? 'waits' : 'worked';
   }
 
   /** Resolves to `undefined` if a term file was unreadable. */
@@ -249,20 +274,22 @@ export class PartitionBuilder {
     index: KnownIndex,
     from: number,
     after: Uint8Array | undefined,
-  ): Promise<{ key: EngineKey; rowKey: Uint8Array }[] | undefined> {
+  ): Promise<{ rows: PendingRow[]; isCut: boolean } | undefined> {
     const { deps, work } = this.#parts;
     const to = (this.groups.last + 1) * POSITIONS_PER_SLOT_GROUP - 1;
-    const rows: { key: EngineKey; rowKey: Uint8Array }[] = [];
+    const rows: PendingRow[] = [];
+    let [keyBytes, isCut] = [0, false];
     const reader = new RowReader(deps.engine, index, [{ from, to }], work);
     try {
       await reader.visit(singleTerm(PENDING_ROWS), (cursor) => {
         if (winningSiblingValueLength(cursor.recordBytes, cursor.recordStart) > 0) return false;
         const rowKey = keyAt(cursor).bytes;
-        if (after === undefined || compareKeys(rowKey, after) > 0)
-          rows.push({ key: documentKeyOfRow(index.db, cursor), rowKey });
-        return rows.length === STEP.rows;
+        if (after !== undefined && compareKeys(rowKey, after) <= 0) return false;
+        rows.push({ key: documentKeyOfRow(index.db, cursor), rowKey });
+        keyBytes += rowKey.length;
+        return (isCut = rows.length === STEP.records || keyBytes >= STEP.keyBytes);
       });
-      return rows;
+      return { rows, isCut };
     } catch (error) {
       if (!reader.discardUnreadableFile(error)) throw error;
       return undefined;
@@ -291,6 +318,7 @@ export class PartitionBuilder {
     } catch (error) {
       // The row stays pending, so queries report the damage.
       if (!(error instanceof DamageError)) throw error;
+      this.#withDamage.add(index.id);
       return true;
     }
   }

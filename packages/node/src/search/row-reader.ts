@@ -5,7 +5,7 @@
 import { compareBytes, latin1Text } from '@torc/base/bytes';
 import { type EagerSteps, runEagerly } from '@torc/base/eager';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
-import { EVERY_ROW, type Plan } from '@torc/search/query/plan';
+import { type Plan } from '@torc/search/query/plan';
 import { estimateRangeBytes } from '@torc/storage/compaction/range-size';
 import type { Cursor } from '@torc/storage/cursor';
 import type { Engine } from '@torc/storage/engine';
@@ -58,6 +58,16 @@ export class RowReader {
     });
   }
 
+  /** Brings the lists of the memtables up to date, for all indexes of the database. */
+  static async digest(engine: Engine, index: KnownIndex, work: SlicedWork): Promise<void> {
+    const reader = new RowReader(engine, index, [], work);
+    try {
+      await reader.hasLists();
+    } finally {
+      reader.close();
+    }
+  }
+
   /** Visits at least the rows that the plan proposes, each once, in the order of their keys. Without a plan, all. */
   async visit(plan: Plan | undefined, visit: RowVisitor): Promise<void> {
     const isWanted = (address: number): boolean => isAmong(this.#positions, address / ADDRESSES_PER_POSITION);
@@ -69,8 +79,13 @@ export class RowReader {
     await (scans ? this.#scan(visit) : this.#seekEach(candidates, visit));
   }
 
+  async hasLists(): Promise<boolean> {
+    this.#segments ??= await runEagerly(this.#lists.segments());
+    return this.#segments !== undefined;
+  }
+
   /** Estimates the plan's rows at all positions that this node stores. Resolves to `undefined` without lists. */
-  estimate(plan: Plan = EVERY_ROW): Promise<number | undefined> {
+  estimate(plan: Plan): Promise<number | undefined> {
     return this.#fromLists((segments) => countOf(plan, segments, this.#work));
   }
 
@@ -85,8 +100,7 @@ export class RowReader {
   }
 
   async #fromLists<Result>(use: (segments: readonly TermSegment[]) => EagerSteps<Result>): Promise<Result | undefined> {
-    this.#segments ??= await runEagerly(this.#lists.segments());
-    return this.#segments && runEagerly(use(this.#segments));
+    return (await this.hasLists()) ? runEagerly(use(this.#segments ?? [])) : undefined;
   }
 
   async #scan(visit: RowVisitor): Promise<void> {

@@ -32,6 +32,12 @@ const MAX_INLINE_BYTES: number = 256 * 1024;
 /** The rows of one event-loop turn may take this time, or this many steps, which the simulator can reproduce. */
 const TURN = { ms: 20, steps: 8192 };
 
+/**
+ * A row that is derived in one step costs about as much as its command. Up to this many of an entry are therefore tried
+ * even after the turn's time, because completing them later would double the work of a busy node.
+ */
+const SMALL = { rows: 1024, bytes: 16 * 1024 };
+
 export interface IndexParts {
   readonly deps: IndexDeps;
   readonly known: KnownIndexes;
@@ -50,6 +56,8 @@ interface DueRow {
 export class RowWriter {
   /** Called, in the middle of a write, when a pending row has been stored. */
   onPending: (key: EngineKey, id: number) => void = () => {};
+  /** The number of pending rows that this node has stored since it started. */
+  pendingCount = 0;
   readonly #parts: IndexParts;
   #noted: EngineKey[] = [];
   #turnMs = 0;
@@ -97,15 +105,16 @@ export class RowWriter {
   };
 
   /** Reads a document and writes its row in one step. The row is pending if it would exceed `maxBytes`. */
-  write(key: EngineKey, name: string, index: KnownIndex, maxBytes: number): number {
+  write(key: EngineKey, name: string, index: KnownIndex, maxBytes: number, triesSmall = true): number {
     const { deps, documents, store } = this.#parts;
     const rowKey = rowKeyOf(key, index.prefix);
     let stamp: number | undefined;
     let row = PENDING_ROW;
     try {
       stamp = deps.engine.withLoaded(() => documents.find(key, index.selection));
-      if (stamp !== undefined && !this.#isTurnOver())
-        row = this.#deriveInline(index, name, documents.content(key, index.selection, MAX_INLINE_BYTES));
+      const readBytes = !this.#isTurnOver() ? MAX_INLINE_BYTES : triesSmall ? SMALL.bytes : 0;
+      if (stamp !== undefined && readBytes > 0 && !deps.ports.probe.cruel('row-stays-pending'))
+        row = this.#deriveInline(index, name, documents.content(key, index.selection, readBytes));
     } catch (error) {
       if (error !== NEEDS_DISK_ERROR && !(error instanceof DamageError || error instanceof DiskError)) throw error;
       stamp ??= this.#currentStamp();
@@ -144,9 +153,9 @@ export class RowWriter {
       }
       if (spareBytes < 0 && due.length > 0 && !this.#ignoresRoom) return this.#rebuildGroupsOf(keys);
     }
-    for (const { key, name, id, index } of due) {
+    for (const [at, { key, name, id, index }] of due.entries()) {
       if (index === undefined) this.#writeUnknown(key, id);
-      else spareBytes -= this.write(key, name, index, spareBytes);
+      else spareBytes -= this.write(key, name, index, spareBytes, at < SMALL.rows);
     }
   }
 
@@ -175,6 +184,7 @@ export class RowWriter {
 
   #reportPending(key: EngineKey, id: number): void {
     this.#parts.deps.ports.probe.reached('search: pending row');
+    this.pendingCount += 1;
     this.onPending(key, id);
   }
 
@@ -194,8 +204,7 @@ export class RowWriter {
   }
 
   #isTurnOver(): boolean {
-    const isOver = this.#turnMs >= TURN.ms || this.#turnSteps >= TURN.steps;
-    return isOver || this.#parts.deps.ports.probe.cruel('row-stays-pending');
+    return this.#turnMs >= TURN.ms || this.#turnSteps >= TURN.steps;
   }
 
   readonly #turnEnded = (): void => {

@@ -101,7 +101,7 @@ export class SearchIndexes {
       first: slotGroupOf(from),
       last: slotGroupOf(to),
     }));
-    for (const endMs = deps.ports.clock.monotonicMs() + BUILD_WAIT_MS; ;) {
+    for (const endMs = deps.ports.clock.monotonicMs() + BUILD_WAIT_MS, isRepeated = false; ;) {
       const index = known.get(task.indexId);
       if (index?.db !== scope.db && isCurrent) return { kind: 'missing' };
       for (const some of groups) await this.#parts.store.loadBuilds(some);
@@ -111,8 +111,9 @@ export class SearchIndexes {
       const progress = this.#progressOf(task.indexId, groups);
       const isLate = deps.ports.clock.monotonicMs() >= endMs;
       if (index !== undefined && (progress.builtCount === progress.groupCount || (isLate && task.kind === 'count'))) {
-        const answer = await this.#attempt({ scope, task, index, groups, progress, work });
+        const answer = await this.#attempt({ scope, task, index, groups, progress, work, isRepeated });
         if (answer !== undefined) return answer;
+        isRepeated = true;
       } else if (isLate) return { kind: 'building', ...progress };
       this.#builder.wake();
       await sleep(deps.ports.clock, BUILD_POLL_MS);
@@ -141,6 +142,9 @@ export class SearchIndexes {
     const { scope, task, index, groups, work } = attempt;
     const { deps, store } = this.#parts;
     const { refusedBatches } = deps.engine;
+    const { pendingCount } = this.#writer;
+    const areCompleted = !attempt.isRepeated && groups.every((some) => this.#builder.hasCompleted(index.id, some));
+    this.#builder.noteQuery(index);
     let isSpoiled = false;
     // The reader sees later writes, and so would miss the rows that are freed after their build has been dropped.
     const watcher: BuildWatcher = (db, group, { builds }) => {
@@ -150,8 +154,10 @@ export class SearchIndexes {
     const reader = new RowReader(deps.engine, index, scope.positions, work);
     store.watchers.add(watcher);
     try {
-      const query = new IndexQuery(this.#parts, { index, reader, work, onExpired: scope.onExpired });
+      const query = new IndexQuery(this.#parts, { index, reader, work, areCompleted, onExpired: scope.onExpired });
       const answer = await answerOf(query, attempt);
+      // A row that has become pending meanwhile may be listed only as such.
+      isSpoiled ||= areCompleted && this.#writer.pendingCount !== pendingCount;
       const isIntact = !isSpoiled && deps.engine.refusedBatches === refusedBatches;
       return isIntact && (await this.#isDurable()) ? answer : undefined;
     } catch (error) {
@@ -185,6 +191,7 @@ interface Attempt {
   readonly groups: readonly SlotGroupRange[];
   readonly progress: BuildProgress;
   readonly work: SlicedWork;
+  readonly isRepeated: boolean;
 }
 
 async function answerOf(query: IndexQuery, { task, index, progress }: Attempt): Promise<IndexAnswer> {

@@ -4,14 +4,7 @@
  * Invariant: every row that matches a clause is a candidate of its plan. A reader may therefore widen a plan, for
  * example by skipping the expensive children of an intersection.
  */
-import {
-  INDEXED_ROWS,
-  MAX_TERM_BYTES,
-  PENDING_ROWS,
-  TERM_PREFIX_BYTES,
-  termOf,
-  termOfExpiry,
-} from '@torc/base/row-terms';
+import { INDEXED_ROWS, MAX_TERM_BYTES, PENDING_ROWS, TERM_PREFIX_BYTES, termOf, termOfExpiry, UNSTORABLE_ROWS } from '@torc/base/row-terms';
 import { afterPrefix } from '../index/terms.ts';
 import type { Clause, Leaf } from './tree.ts';
 
@@ -30,9 +23,13 @@ export type Plan = TermRange | { readonly kind: 'intersection' | 'union'; readon
 
 export const EVERY_ROW: TermRange = singleTerm(INDEXED_ROWS);
 
-/** Includes the rows that are pending, or outdated at `nowMs`, because any of their documents may match. */
-export function planCandidates(filter: Clause, nowMs: number): Plan {
-  const unknown: TermRange = { kind: 'terms', from: PENDING_ROWS, to: termOfExpiry(nowMs + 1), accepts: undefined };
+/**
+ * Includes the rows that are pending, or outdated at `nowMs`, because any of their documents may match. Lists keep
+ * naming a row as pending after it has been completed, so a caller should say if it knows that all have been.
+ */
+export function planCandidates(filter: Clause, nowMs: number, areCompleted = false): Plan {
+  const from = areCompleted ? UNSTORABLE_ROWS : PENDING_ROWS;
+  const unknown: TermRange = { kind: 'terms', from, to: termOfExpiry(nowMs + 1), accepts: undefined };
   return { kind: 'union', children: [planOf(filter), unknown] };
 }
 

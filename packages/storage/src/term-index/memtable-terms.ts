@@ -10,10 +10,10 @@ import { INDEX_KEY_RANGES_PER_BUCKET } from '../memtable/ordered-key-index.ts';
 import { MAX_COUNTED_TERMS, Postings, TERM_COST, type TermRange, type TermSegment } from './postings.ts';
 
 /** A segment is built in one step, which ends at this many entries, or at this size of its postings. */
-const STEP = { entries: 1024, bytes: 512 * 1024 };
+const STEP = { entries: 1024, bytes: 1024 * 1024 };
 
 /** An estimate of the memory that a term takes apart from its characters. */
-const TERM_BYTES = 32;
+const TERM_BYTES = 48;
 
 interface Digest {
   readonly refs: readonly number[];
@@ -103,12 +103,15 @@ export class MemtableTerms {
 class MemorySegment implements TermSegment {
   readonly sizeBytes: number;
   readonly #terms: readonly string[];
+  /** The beginning of each term as a number. A query searches many segments, and their strings are rarely cached. */
+  readonly #heads: Float64Array;
   /** The list of term i ends where that of term i + 1 starts. */
   readonly #starts: Uint32Array;
   readonly #addresses: Float64Array;
 
   constructor(terms: readonly string[], lists: readonly (readonly number[])[]) {
     this.#terms = terms;
+    this.#heads = Float64Array.from(terms, headOf);
     this.#starts = new Uint32Array(terms.length + 1);
     this.#addresses = new Float64Array(lists.reduce((sum, { length }) => sum + length, 0));
     let end = 0;
@@ -144,12 +147,21 @@ class MemorySegment implements TermSegment {
   }
 
   #firstAtOrAbove(term: string): number {
+    const head = headOf(term);
     let [low, high] = [0, this.#terms.length];
     while (low < high) {
       const middle = (low + high) >>> 1;
-      if ((this.#terms[middle] as string) < term) low = middle + 1;
+      const other = this.#heads[middle] as number;
+      if (other < head || (other === head && (this.#terms[middle] as string) < term)) low = middle + 1;
       else high = middle;
     }
     return low;
   }
+}
+
+/** A lower term never has a higher head. */
+function headOf(term: string): number {
+  let head = 0;
+  for (let at = 0; at < 6; at += 1) head = 256 * head + (at < term.length ? term.charCodeAt(at) : 0);
+  return head;
 }

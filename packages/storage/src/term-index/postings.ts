@@ -1,7 +1,7 @@
 /** Collects the addresses of rows by index and term, for a term file or a memtable's lists. */
 import { CodecError } from '@torc/base/errors';
 import { winningSiblingIsTombstone, winningSiblingValueOffset } from '@torc/base/record/encoded-record';
-import { forEachTermOfRow, PENDING_ROWS } from '@torc/base/row-terms';
+import { forEachTermOfRow, UNSTORABLE_ROWS } from '@torc/base/row-terms';
 import type { EagerSteps } from '@torc/base/eager';
 import type { Cursor } from '../cursor.ts';
 import { addressOfRow, indexPrefixOfRow, ROW_NAME_AT } from './row-key.ts';
@@ -58,7 +58,7 @@ export class Postings {
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       // Every query then meets the malformed row, and reports it.
-      post(PENDING_ROWS);
+      post(UNSTORABLE_ROWS);
     }
   }
 
