@@ -20,11 +20,17 @@ const ROW_COST = 128;
 const PARTS = 64;
 const ADDRESSES_PER_PART: number = 2 ** 53 / PARTS;
 
+/** Up to this many candidates are looked up one by one. */
+export const MAX_SPARSE_CANDIDATES = 512;
+
 export class Candidates {
   count = 0;
+  /** The first `MAX_SPARSE_CANDIDATES`, with the segments that have proposed them. */
+  readonly first: { readonly address: number; readonly segment: TermSegment }[] = [];
   readonly #parts: (number[] | undefined)[] = [];
 
-  add(address: number): void {
+  add(address: number, segment: TermSegment): void {
+    if (this.count < MAX_SPARSE_CANDIDATES) this.first.push({ address, segment });
     (this.#parts[Math.floor(address / ADDRESSES_PER_PART)] ??= []).push(address);
     this.count += 1;
   }
@@ -50,7 +56,7 @@ export function* candidatesOf(
   for (const segment of segments) {
     const addresses = yield* evaluate(plan, segment, MAX_CANDIDATES, work);
     if (addresses === undefined) return undefined;
-    for (const address of addresses) if (isWanted(address)) candidates.add(address);
+    for (const address of addresses) if (isWanted(address)) candidates.add(address, segment);
     if (candidates.count > MAX_CANDIDATES) return undefined;
   }
   return candidates;

@@ -16,8 +16,8 @@ import type { IndexAnswer, IndexTask } from '@torc/search/requests/tasks';
 import { PartitionScan } from '@torc/search/results/execution';
 import type { Pipeline } from '@torc/search/results/pipeline';
 import type { ResultRecord } from '@torc/search/results/record';
-import type { Cursor } from '@torc/storage/cursor';
 import type { EngineKey } from '@torc/storage/key';
+import type { StoredEntry } from '@torc/storage/term-index/postings';
 import type { KnownIndex } from './known-indexes.ts';
 import { documentKeyOfRow, nameOfRow, type RowReader } from './row-reader.ts';
 import type { IndexParts } from './row-writer.ts';
@@ -154,7 +154,7 @@ export class IndexQuery {
 }
 
 /** Returns `undefined` for a pending row. */
-function rowAt({ recordBytes, recordStart, recordEnd }: Cursor): Row | undefined {
+function rowAt({ recordBytes, recordStart, recordEnd }: StoredEntry): Row | undefined {
   const start = winningSiblingValueOffset(recordBytes, recordStart);
   try {
     return isPendingRow(start, recordEnd) ? undefined : new Row(recordBytes, start, recordEnd);

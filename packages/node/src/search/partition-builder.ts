@@ -13,10 +13,10 @@ import { winningSiblingIsTombstone, winningSiblingValueLength } from '@torc/base
 import { PENDING_ROWS } from '@torc/base/row-terms';
 import { coversKey } from '@torc/search/index/schema';
 import { singleTerm } from '@torc/search/query/plan';
-import type { Cursor } from '@torc/storage/cursor';
 import { POSITIONS_PER_SLOT_GROUP, type SlotGroupRange } from '@torc/storage/flush-marks/mark';
 import { compareKeys, EngineKey, KEY_PREFIX_BYTES, keyRangeOfRingPositions, rowBucketOf } from '@torc/storage/key';
 import { indexPrefixOf, indexPrefixOfRow, ROW_NAME_AT, rowKeyOf } from '@torc/storage/term-index/row-key';
+import type { StoredEntry } from '@torc/storage/term-index/postings';
 import { RecordWalk } from '../store/record-walk.ts';
 import type { KnownIndex } from './known-indexes.ts';
 import { documentKeyOfRow, RowReader } from './row-reader.ts';
@@ -174,7 +174,7 @@ export class PartitionBuilder {
     const ids = [...run.record.builds].flatMap(([id, isComplete]) => (isComplete ? [] : id));
     const indexes = ids.flatMap((id) => known.get(id) ?? []);
     if (indexes.length < ids.length) return 'waits';
-    const isCovered = ({ keyBytes, keyStart, keyEnd, recordBytes, recordStart }: Cursor): boolean => {
+    const isCovered = ({ keyBytes, keyStart, keyEnd, recordBytes, recordStart }: StoredEntry): boolean => {
       const ofType = indexes.filter(({ schema }) => isDocumentOf(schema.source, recordBytes, recordStart));
       const name = ofType.length === 0 ? '' : latin1Text(keyBytes, keyStart + KEY_PREFIX_BYTES, keyEnd);
       return ofType.some(({ schema }) => coversKey(schema, name));
@@ -214,7 +214,7 @@ export class PartitionBuilder {
     return writes;
   }
 
-  async #listKeys(run: Run, bucket: number, maxCount: number, isWanted: (cursor: Cursor) => boolean): Promise<Listing> {
+  async #listKeys(run: Run, bucket: number, maxCount: number, isWanted: (cursor: StoredEntry) => boolean): Promise<Listing> {
     const { engine } = this.#parts.deps;
     const [from, to] = [run.first * POSITIONS_PER_SLOT_GROUP, (run.last + 1) * POSITIONS_PER_SLOT_GROUP - 1];
     const resume = this.#resume;
@@ -342,6 +342,6 @@ export class PartitionBuilder {
 }
 
 /** The result's bytes are a copy of the whole engine key. */
-function keyAt({ keyBytes, keyStart, keyEnd }: Cursor): EngineKey {
+function keyAt({ keyBytes, keyStart, keyEnd }: StoredEntry): EngineKey {
   return new EngineKey().pointAtEncoded(new Uint8Array(keyBytes.subarray(keyStart, keyEnd)), 0, keyEnd - keyStart);
 }

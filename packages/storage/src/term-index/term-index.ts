@@ -17,6 +17,10 @@ import type { SortedRun } from '../version/version.ts';
 import { MemtableTerms } from './memtable-terms.ts';
 import type { TermSegment } from './postings.ts';
 import { segmentsOfFile, type TermFileRead } from './term-file.ts';
+import type { Cursor } from '../cursor.ts';
+import { MemtableCursor } from '../memtable/memtable-cursor.ts';
+import { TableCursor } from '../sstable/table-cursor.ts';
+import type { BlockSource } from '../sstable/block-source.ts';
 
 /** Its methods are called in the middle of a write, and must not use the engine. */
 export interface BuildRecordListener {
@@ -37,6 +41,8 @@ interface ListedData {
 export interface OpenTermLists {
   /** Returns `undefined` if a table lacks its term file. The caller must then test all rows. */
   segments(): EagerSteps<readonly TermSegment[] | undefined>;
+  /** Returns a cursor over only the table or memtable that a segment lists. It may show obsolete entries. */
+  cursorOf(segment: TermSegment): Cursor;
   /** If the error lies in a term file, has that file replaced and returns true. */
   discardUnreadableFile(error: unknown): boolean;
   close(): void;
@@ -94,7 +100,7 @@ export class TermIndex {
   }
 
   /** Call in the turn in which the snapshot was taken. The result must be closed before the snapshot. */
-  open({ runs, memtables }: ListedData, read: TermFileRead): OpenTermLists {
+  open({ runs, memtables }: ListedData, read: TermFileRead, rowBlocks: BlockSource): OpenTermLists {
     const { bucket, indexPrefix } = read;
     const range = keyRangeOfBucket(bucket);
     const tables = runs.flatMap((run) =>
@@ -111,15 +117,23 @@ export class TermIndex {
     };
     const sizeBefore = this.sizeBytes;
     const hasGrown = (): boolean => this.sizeBytes !== sizeBefore;
+    const cursors = new Map<TermSegment, () => Cursor>();
+    const add = (segments: readonly TermSegment[], openCursor: () => Cursor): void => {
+      let cursor: Cursor | undefined;
+      const cursorOnce = (): Cursor => (cursor ??= openCursor());
+      for (const segment of segments) cursors.set(segment, cursorOnce);
+    };
     return {
       *segments() {
         if (handles.length < tables.length) return undefined;
-        const segments = handles.flatMap(({ file }) => segmentsOfFile(file, read));
+        for (const [at, { table, placed }] of tables.entries())
+          add(segmentsOfFile((handles[at] as NameFileHandle).file, read), () => new TableCursor(table, rowBlocks, placed.holes));
         for (const { memtable } of memtables)
-          segments.push(...(yield* listsOf(memtable).segmentsOf(indexPrefix, () => read.pause())));
+          add(yield* listsOf(memtable).segmentsOf(indexPrefix, () => read.pause()), () => new MemtableCursor(memtable, -1, true));
         if (hasGrown()) onDigested();
-        return segments;
+        return [...cursors.keys()];
       },
+      cursorOf: (segment) => (cursors.get(segment) as () => Cursor)(),
       discardUnreadableFile: (error) => this.#discard(bucket, handles, error),
       close() {
         for (const handle of handles.splice(0)) handle.release();
