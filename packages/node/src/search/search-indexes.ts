@@ -101,7 +101,8 @@ export class SearchIndexes {
       first: slotGroupOf(from),
       last: slotGroupOf(to),
     }));
-    for (const endMs = deps.ports.clock.monotonicMs() + BUILD_WAIT_MS, isRepeated = false; ;) {
+    const endMs = deps.ports.clock.monotonicMs() + BUILD_WAIT_MS;
+    for (let isRepeated = false; ;) {
       const index = known.get(task.indexId);
       if (index?.db !== scope.db && isCurrent) return { kind: 'missing' };
       for (const some of groups) await this.#parts.store.loadBuilds(some);

@@ -5,7 +5,7 @@ import type { SimRandom } from '@torc/sim/random';
 import { TEST_NODE_OPTIONS } from '@torc/testkit/node-world';
 import { IndexWorld } from './index-world.ts';
 
-const SEEDS = Number(process.env['TORC_SEEDS'] ?? 1);
+const SEEDS = 4;
 
 /** A term file gets a segment for every few dozen rows. */
 const OPTIONS = {
