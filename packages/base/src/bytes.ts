@@ -2,6 +2,8 @@
  * Helpers for byte ranges and little-endian numbers. They take `(bytes, start, end)` to avoid allocating a view per
  * operation. Safe integers (53 bits), such as timestamps, are stored as u64.
  */
+import { bulkMemory } from './bulk-memory.ts';
+
 const TWO_32 = 4294967296;
 
 /**
@@ -72,12 +74,12 @@ export function enlarged<T extends NumberArray>(array: T, length: number): T {
 /** Bytes copied per iteration of `copyBetweenDataViews`. */
 const STEP_BYTES = 16;
 
-/** Longer ranges are copied with the typed array's `set`, or in parts of this size, so that V8 optimizes the loop. */
-const LONG_COPY_BYTES: number = 16 * 1024;
+/** Up to this size, a loop is about as fast as `bulkMemory.copy`, and allocates no views. */
+const LONG_COPY_BYTES: number = 2 * 1024;
 
 /**
- * Like `copyBytes`, but between DataViews and without allocating. When one side is shared memory, it takes less than
- * half the time of `copyBytes` for 100 bytes, and three quarters for a few KiB. The ranges must not overlap.
+ * Like `copyBytes`, but between DataViews, and without allocating for a short range. When one side is shared memory, it takes less than
+ * half the time of `copyBytes`. The ranges must not overlap.
  */
 export function copyBetweenDataViews(from: DataView, start: number, end: number, into: DataView, at: number): void {
   const length = end - start;
@@ -89,24 +91,9 @@ export function copyBetweenDataViews(from: DataView, start: number, end: number,
   copyStep(from, start + last, into, at + last);
 }
 
-/** Shared memory is fast only between equal alignments, so other copies pass through this buffer, and shift there. */
-let passage: Uint8Array | undefined;
-const PASSAGE_BYTES: number = 32 * 1024;
-
 function copyLong(from: DataView, start: number, length: number, into: DataView, at: number): void {
-  const [source, target] = [from.byteOffset + start, into.byteOffset + at];
-  const [isFromShared, isIntoShared] = [!('transfer' in from.buffer), !('transfer' in into.buffer)];
-  if (!(isFromShared || isIntoShared) || (source - target) % SHARED_WORD_BYTES === 0)
-    return new Uint8Array(into.buffer, target, length).set(new Uint8Array(from.buffer, source, length));
-  passage ??= new Uint8Array(PASSAGE_BYTES + SHARED_WORD_BYTES);
-  const entry = (isFromShared ? source : target) % SHARED_WORD_BYTES;
-  const exit = (isIntoShared ? target : source) % SHARED_WORD_BYTES;
-  for (let done = 0; done < length; done += PASSAGE_BYTES) {
-    const count = Math.min(PASSAGE_BYTES, length - done);
-    passage.set(new Uint8Array(from.buffer, source + done, count), entry);
-    if (exit !== entry) passage.copyWithin(exit, entry, entry + count);
-    new Uint8Array(into.buffer, target + done, count).set(passage.subarray(exit, exit + count));
-  }
+  const source = new Uint8Array(from.buffer, from.byteOffset + start, length);
+  bulkMemory.copy(source, new Uint8Array(into.buffer, into.byteOffset + at, length));
 }
 
 function copyShort(from: DataView, start: number, length: number, into: DataView, at: number): void {
@@ -171,14 +158,6 @@ export function equalBytes(
   if (bEnd - bStart !== length) return false;
   for (let i = 0; i < length; i += 1) if (a[aStart + i] !== b[bStart + i]) return false;
   return true;
-}
-
-/** Like `equalBytes`, for long ranges. `length` must be at least 8. */
-export function equalWords(a: DataView, aAt: number, b: DataView, bAt: number, length: number): boolean {
-  const last = (length - 8) | 0;
-  for (let i = 0; i < last; i = (i + 8) | 0)
-    if (a.getBigInt64((aAt + i) | 0, true) !== b.getBigInt64((bAt + i) | 0, true)) return false;
-  return a.getBigInt64(aAt + last, true) === b.getBigInt64(bAt + last, true);
 }
 
 /** Whether `words` has the bytes `[start, end)` at offset `at`. It compares four at a time, unlike `equalBytes`. */

@@ -9,6 +9,7 @@
 import type { Job } from '@torc/base/ports/executor';
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import { createStorageJobs } from '@torc/storage/jobs';
+import { useNativeBulkMemory } from './ports/bulk-memory-native.ts';
 import { SystemClock } from './ports/clock-system.ts';
 import { NativeCompressor } from './ports/compressor-native.ts';
 import { FsDisk } from './ports/disk-fs.ts';
@@ -28,6 +29,7 @@ const LOCK_CHECK_INTERVAL_MS = 1000;
 /** @public The worker entry point looks up this export by name. */
 export function createJobs({ root, lockNonce }: EngineJobSettings): Readonly<Record<string, Job>> {
   reuseLargeBuffers();
+  useNativeBulkMemory();
   return createStorageJobs({
     disk: new FsDisk(
       root,

@@ -9,6 +9,7 @@ import type { NodePorts } from '@torc/node/compose';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
 import { createStorageJobs } from '@torc/storage/jobs';
 import type { EngineOptions } from '@torc/storage/options';
+import { useNativeBulkMemory } from './ports/bulk-memory-native.ts';
 import { SystemClock } from './ports/clock-system.ts';
 import { NativeCompressor } from './ports/compressor-native.ts';
 import { FencedDisk } from './ports/disk-fence.ts';
@@ -39,6 +40,7 @@ export class InProcessRuntime {
 
   constructor(disk: Disk, options: Pick<NodeOptions, 'buckets'> & Partial<Pick<NodeOptions, 'advice'>>) {
     this.#fence = new FencedDisk(disk);
+    useNativeBulkMemory();
     const clock = new SystemClock();
     const compressor = new NativeCompressor();
     const shared = { clock, compressor, disk: this.#fence, probe: NO_OP_PROBE };

@@ -16,6 +16,7 @@ import { MAX_VALUE_BYTES } from '@torc/node/limits';
 import { DEFAULT_NODE_OPTIONS, type NodeOptions } from '@torc/node/options';
 import type { EngineOptions } from '@torc/storage/options';
 import type { RecoveryReport } from '@torc/storage/recovery';
+import { useNativeBulkMemory } from './ports/bulk-memory-native.ts';
 import { SystemClock } from './ports/clock-system.ts';
 import { NativeCompressor } from './ports/compressor-native.ts';
 import { DirectoryLock } from './directory/directory-lock.ts';
@@ -92,6 +93,7 @@ export class NodeRuntime {
 
   private constructor(options: NodeRuntimeOptions, log: NodeLog, lock: DirectoryLock) {
     const { lockGuard } = lock;
+    useNativeBulkMemory();
     const clock = new SystemClock();
     this.#disk = new FsDisk(options.dataDirectory, lockGuard.require, clock);
     this.#lock = lock;

@@ -9,7 +9,8 @@
  *
  * The source is the result of its key's previous entry, which lies in a segment of the same memtable.
  */
-import { copyBytes, equalWords, readU32, readU53, writeU32, writeU53 } from '@torc/base/bytes';
+import { bulkMemory } from '@torc/base/bulk-memory';
+import { copyBytes, readU32, readU53, writeU32, writeU53 } from '@torc/base/bytes';
 import { siblingCount, winningSiblingStamp, winningSiblingValueLength } from '@torc/base/record/encoded-record';
 import { SOURCE_KEY_AT, SOURCE_STAMP_AT } from './commit-log/entry.ts';
 import { EngineKey } from './key.ts';
@@ -22,9 +23,10 @@ export const MIN_COPIED_BYTES: number = 16 * 1024;
 export function encodeCopy(memtable: Memtable, ref: number, source: number): Uint8Array | undefined {
   const valueBytes = soleValueBytes(memtable, ref);
   if (valueBytes < MIN_COPIED_BYTES || valueBytes !== soleValueBytes(memtable, source)) return undefined;
-  const [valueAt, sourceValueAt] = [endOf(memtable, ref) - valueBytes, endOf(memtable, source) - valueBytes];
-  if (!equalWords(memtable.wordsOf(ref), valueAt, memtable.wordsOf(source), sourceValueAt, valueBytes))
-    return undefined;
+  const valueOf = (entry: number): Uint8Array =>
+    memtable.bytesOf(entry).subarray(endOf(memtable, entry) - valueBytes, endOf(memtable, entry));
+  if (!bulkMemory.equal(valueOf(ref), valueOf(source))) return undefined;
+  const valueAt = endOf(memtable, ref) - valueBytes;
   const [keyAt, sourceAt, recordAt] = [memtable.keyAt(source), memtable.recordAt(source), memtable.recordAt(ref)];
   const headAt = SOURCE_KEY_AT + sourceAt - keyAt;
   const copy = new Uint8Array(headAt + valueAt - recordAt);
