@@ -13,7 +13,7 @@ import { createSmallRingFixture } from '@torc/sim/workloads/small-ring';
 /** Five times the capacity of one leader. */
 const PER_SECOND = 160;
 
-async function startRing(unsharded: number[]) {
+async function startRing(unsharded: number[], groups = 8) {
   const cpu = { ...EPISODE_CPU, isSlow: true, isActive: (): boolean => cpu.isSlow };
   const { world } = createSmallRingFixture(1, 'overload with hints', {
     cruelty: 0,
@@ -25,7 +25,7 @@ async function startRing(unsharded: number[]) {
     overrides: { cpu, diskFaults: {} },
   });
   await world.start();
-  const load = new OpenLoopLoad(loadTargetOf(world), new PlainWrites({ groups: 8, pipelineLength: 8 }), PER_SECOND);
+  const load = new OpenLoopLoad(loadTargetOf(world), new PlainWrites({ groups, pipelineLength: 8 }), PER_SECOND);
   const [leader = assert.fail(), follower = assert.fail(), other = assert.fail()] = world.replicasOf({
     db: 0,
     key: 'k',
@@ -42,7 +42,7 @@ async function startRing(unsharded: number[]) {
 const leaderlessCountOf = (member: SimMember) => member.running.router.sloppyCommands;
 
 it('a backlog of hints causes neither long turns nor a further backlog', async () => {
-  const { world, cpu, leader, follower, offer, drain } = await startRing([]);
+  const { world, cpu, leader, follower, offer, drain } = await startRing([], 1000);
   cpu.isSlow = false;
   world.network.isolate([follower.id]);
   await offer(3000);
@@ -60,6 +60,24 @@ it('a backlog of hints causes neither long turns nor a further backlog', async (
   assert.ok(longestTurnMs < 400, `a turn took ${longestTurnMs} ms`);
   assert.deepEqual([...errors, ...(await drain())], []);
   assert.ok(leaderlessCountOf(follower) < 1.1 * backlog, `${leaderlessCountOf(follower) - backlog} further hints`);
+});
+
+it('a backlog of hints for a few keys delays their commands only briefly', async () => {
+  const { world, cpu, follower, offer, drain } = await startRing([0]);
+  cpu.isSlow = false;
+  await offer(1000);
+  const { router } = follower.running;
+  const leader = router.leaderOf(router.partitionAt(0, 0) ?? 0);
+  const holder = world.members.find(({ actor }) => actor !== leader) ?? assert.fail();
+  world.network.isolate([holder.id]);
+  await offer(12_000);
+  await drain();
+  const backlog = leaderlessCountOf(holder);
+  assert.ok(backlog * EPISODE_CPU.hintMs > 2 * RECOVERY_MS, `only ${backlog} hints`);
+  world.network.heal();
+  cpu.isSlow = true;
+  await world.settle(world.sleep(RECOVERY_MS));
+  assert.equal(holder.running.leaders.hintCount, 0);
 });
 
 it('the majority replaces a cut-off leader before its waiting writes become hints', async () => {

@@ -6,6 +6,7 @@
  * 3. A hint of a forwarded request has that request's id. The leader either executes the request or merges the hint,
  *    never both. Other hints stay out of the request log, because merging them again changes nothing.
  * 4. A hint that cannot be merged yet is ignored. Its holder sends it again.
+ * 5. If a queued hint supersedes the next one, it is merged in its place (`hint-successors.ts`).
  */
 import { byteRangeOfRecordChanges } from '../replication/changes.ts';
 import { requestsToReplicateWithEntry } from '../replication/leader/entry-requests.ts';
@@ -40,7 +41,7 @@ export class HintMerger {
   readonly #context: ReplicationProtocolContext;
   readonly #leader: Leader;
   readonly #local: LocalHintHolder;
-  readonly #unmerged = new MergeQueue();
+  readonly #unmerged: MergeQueue;
   /** The newest confirmation, until it is sent. */
   #confirmation: Confirmation | undefined;
 
@@ -48,19 +49,20 @@ export class HintMerger {
     this.#context = context;
     this.#leader = leader;
     this.#local = local;
+    this.#unmerged = new MergeQueue(context.store);
   }
 
   /** Merges the hint now, or queues it if this turn has no time left. */
   add(holder: number, hint: Hint): void {
     this.isActive = true;
-    const isMerged = this.#unmerged.isEmpty && this.#context.attemptMerge(() => void this.#merge(holder, hint));
+    const isMerged = this.#unmerged.isEmpty && this.#context.attemptMerge(() => void this.#merge(holder, hint, hint));
     if (!isMerged) this.#unmerged.add(holder, hint);
   }
 
   mergeQueued(): void {
     this.isActive = !this.#unmerged.isEmpty;
     if (!this.isActive) return this.#unmerged.forgetOutcomes();
-    const mergeNext = (): void => this.#unmerged.mergeNext((holder, hint) => this.#merge(holder, hint));
+    const mergeNext = (): void => this.#unmerged.mergeNext((holder, hint, newest) => this.#merge(holder, hint, newest));
     while (!this.#unmerged.isEmpty) if (!this.#context.attemptMerge(mergeNext)) break;
     this.#context.flushSoon();
   }
@@ -91,7 +93,7 @@ export class HintMerger {
   }
 
   /** Returns false if the hint needed no access to the records, as when it is a duplicate. */
-  #merge(holder: number, hint: Hint): boolean {
+  #merge(holder: number, hint: Hint, newest: Hint): boolean {
     const { flaws, node, store } = this.#context;
     const { partition, id } = hint;
     const state = this.#leader.byPartition.get(partition);
@@ -99,16 +101,20 @@ export class HintMerger {
     // A hint below the horizon has already been delivered. Merging it again could resurrect a deleted key whose
     // tombstone has been purged.
     const horizon = flaws.horizonIgnored ? 0 : tombstonePurgeHorizonOf(state.replica.copy);
-    const request = store.mayHaveBeenForwarded(hint) ? id : undefined;
-    const isIn = hint.stamp < horizon || (request !== undefined && state.replica.requests.find(id, 0).was === 'done');
-    const isKnown = isIn || this.#unmerged.outcomeOf(hint) === state.term;
-    const changes = isKnown ? 'had' : store.merge(partition, hint.changes, this.#leader.nextNumber(), horizon);
+    const isDelivered = this.#isDelivered(state, hint, horizon);
+    const merged = isDelivered || newest === hint || this.#isDelivered(state, newest, horizon) ? hint : newest;
+    const isKnown =
+      isDelivered || this.#unmerged.outcomeOf(hint) === state.term || this.#unmerged.outcomeOf(merged) === state.term;
+    const changes = isKnown ? 'had' : store.merge(partition, merged.changes, this.#leader.nextNumber(), horizon);
     if (changes === 'loading') {
       this.#unmerged.setOutcome(hint, 'skipped');
       return true;
     }
     // Duplicates are worth recognizing only while other hints wait behind them.
-    if (!isKnown && !this.#unmerged.isEmpty) this.#unmerged.setOutcome(hint, state.term);
+    if (!isDelivered && !this.#unmerged.isEmpty) {
+      this.#unmerged.setOutcome(hint, state.term);
+      this.#unmerged.setOutcome(merged, state.term);
+    }
     if (!isKnown) this.merged.set(holder, (this.merged.get(holder) ?? 0) + 1);
     // A write that the leader already had might still be uncommitted, so wait for the partition's last log entry.
     const number =
@@ -117,10 +123,15 @@ export class HintMerger {
         : this.#leader.append(
             state,
             byteRangeOfRecordChanges(changes),
-            requestsToReplicateWithEntry(partition, request),
+            requestsToReplicateWithEntry(partition, store.mayHaveBeenForwarded(merged) ? merged.id : undefined),
           );
     if (holder === node) this.#local.onAppended(id, state);
     this.confirmAfter(state, number, holder, id);
     return !isKnown;
+  }
+
+  #isDelivered(state: LeaderState, hint: Hint, horizon: number): boolean {
+    if (hint.stamp < horizon) return true;
+    return this.#context.store.mayHaveBeenForwarded(hint) && state.replica.requests.find(hint.id, 0).was === 'done';
   }
 }

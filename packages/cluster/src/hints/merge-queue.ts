@@ -5,6 +5,7 @@
 import type { Hint } from '../replication/messages.ts';
 import { requestIdText } from '../replication/request-log.ts';
 import type { Term } from '../replication/term.ts';
+import { type HintDecoder, HintSuccessors, type QueuedHint } from './hint-successors.ts';
 
 /**
  * A hint could not be merged yet, or was merged in this term. Most hints are not in the request log, so each holder's
@@ -19,14 +20,21 @@ const MAX_OUTCOMES = 8192;
 interface Lane {
   readonly holder: number;
   /** Keyed by id, because a holder sends its hints again after a timeout. */
-  readonly hints: Map<string, Hint>;
+  readonly hints: Map<string, QueuedHint>;
   /** Hints that were skipped and sent again. They go first, because the holder's commands wait for its oldest hint. */
-  readonly retries: Map<string, Hint>;
+  readonly retries: Map<string, QueuedHint>;
 }
 
 export class MergeQueue {
   readonly #lanes = new Map<string, Lane>();
   readonly #outcomes = new Map<string, MergeOutcome>();
+  readonly #decoder: HintDecoder;
+  readonly #successors: HintSuccessors;
+
+  constructor(decoder: HintDecoder) {
+    this.#decoder = decoder;
+    this.#successors = new HintSuccessors(decoder);
+  }
 
   get isEmpty(): boolean {
     return this.#lanes.size === 0;
@@ -36,22 +44,26 @@ export class MergeQueue {
     const name = `${holder} ${hint.partition}`;
     const lane = this.#lanes.get(name) ?? { holder, hints: new Map(), retries: new Map() };
     const id = requestIdText(hint.id);
-    const isRetry = this.#outcomes.get(id) === 'skipped' && !lane.hints.has(id);
-    (isRetry || lane.retries.has(id) ? lane.retries : lane.hints).set(id, hint);
+    if (lane.hints.has(id) || lane.retries.has(id)) return;
+    const queued = { id, hint, key: this.#decoder.keyOfHint(hint), versions: undefined, successor: undefined };
+    const isRetry = this.#outcomes.get(id) === 'skipped';
+    (isRetry ? lane.retries : lane.hints).set(id, queued);
+    // A retry stands alone, because its successor may be what has to wait.
+    if (!isRetry) this.#successors.link(queued);
     this.#lanes.set(name, lane);
   }
 
   /**
-   * Passes the next hint to `merge`, which returns false if the hint needed no work. Its holder then stays first
-   * in the queue, because duplicates would otherwise use up the holder's share.
+   * Passes the next hint to `merge`, with the newest hint that includes it. `merge` returns false if it needed no work.
+   * The holder then stays first in the queue, because duplicates would otherwise use up its share.
    */
-  mergeNext(merge: (holder: number, hint: Hint) => boolean): void {
+  mergeNext(merge: (holder: number, hint: Hint, newest: Hint) => boolean): void {
     const [name, lane] = this.#lanes.entries().next().value as [string, Lane];
     const hints = lane.retries.size > 0 ? lane.retries : lane.hints;
-    const [id, hint] = hints.entries().next().value as [string, Hint];
-    hints.delete(id);
+    const queued = hints.values().next().value as QueuedHint;
+    hints.delete(queued.id);
     const hasMore = lane.hints.size + lane.retries.size > 0;
-    if (!merge(lane.holder, hint) && hasMore) return;
+    if (!merge(lane.holder, queued.hint, this.#successors.take(queued)) && hasMore) return;
     this.#lanes.delete(name);
     if (hasMore) this.#lanes.set(name, lane);
   }
@@ -72,5 +84,6 @@ export class MergeQueue {
   clear(): void {
     this.forgetOutcomes();
     this.#lanes.clear();
+    this.#successors.clear();
   }
 }

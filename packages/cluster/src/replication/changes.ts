@@ -3,6 +3,7 @@
  * records and SSTables.
  */
 import { dataViewOf } from '@torc/base/bytes';
+import type { HintDecoder } from '../hints/hint-successors.ts';
 import type { PackedLogEntries } from './codec/entries.ts';
 import type { PersistedPartitionState, PersistedReplicationStreamState } from './persisted-state.ts';
 import type { RequestId, Hint } from './messages.ts';
@@ -173,7 +174,7 @@ export interface TrailingEntrySource {
  * Writes are collected in batches, and a batch survives a crash either whole or not at all. All writes made during one
  * call into the protocol go into the same batch.
  */
-export interface ReplicaStore {
+export interface ReplicaStore extends HintDecoder {
   /**
    * The sequence number of the write batch that is currently open. Batches become durable in order, and the node
    * reports their progress to the protocol by calling `Leadership.durable`.

@@ -33,6 +33,7 @@ import type {
   LogRangeWithoutPartitionWrites,
   PersistedReplicationStreamState,
 } from '@torc/cluster/replication/persisted-state';
+import type { HintedVersions } from '@torc/cluster/hints/hint-successors';
 import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import type { LogPosition } from '@torc/cluster/replication/position';
 import { EMPTY_REPLICA_STATE } from '@torc/cluster/replication/replica';
@@ -45,7 +46,7 @@ import { LogPositionBookmarks } from './replica-store/bookmarks.ts';
 import { encodeKeyList, decodeDistinctKeys } from './replica-store/change-list.ts';
 import { DroppedPartitions } from './replica-store/dropped-partitions.ts';
 import { ReplicaMerger } from './replica-store/replica-merger.ts';
-import { isRankedBySending, HintRecords } from './replica-store/hint-records.ts';
+import { isRankedBySending, HintRecords, keyTextOfHint, versionsOfHint } from './replica-store/hint-records.ts';
 import { EngineKeySet } from './replica-store/key-set.ts';
 import { BackgroundDiskReads } from './replica-store/background-disk-reads.ts';
 import { readChangedKeyHistoriesFromLog } from './replica-store/log-history.ts';
@@ -443,6 +444,14 @@ export class EngineReplicaStore implements ReplicaStore {
 
   mayHaveBeenForwarded({ changes }: Hint): boolean {
     return isRankedBySending(changes);
+  }
+
+  keyOfHint({ changes }: Hint): string {
+    return keyTextOfHint(changes);
+  }
+
+  versionsOfHint({ changes }: Hint): HintedVersions {
+    return versionsOfHint(changes);
   }
 
   hasPages(partition: number): boolean {

@@ -10,6 +10,7 @@ import type {
   RecordPageForKeyRange,
 } from '@torc/cluster/replication/changes';
 import { type PackedLogEntries, unpackEntries } from '@torc/cluster/replication/codec/entries';
+import type { HintedVersions } from '@torc/cluster/hints/hint-successors';
 import type { PartitionStateAtStartup } from '@torc/cluster/leadership';
 import {
   tombstonePurgeHorizonOf,
@@ -112,6 +113,16 @@ export class InMemoryStore implements SimReplicaStore {
 
   mayHaveBeenForwarded(): boolean {
     return true;
+  }
+
+  keyOfHint({ changes, partition }: Hint): string {
+    return `${partition}/${Object.keys(decode(changes)).join()}`;
+  }
+
+  /** The later stamp wins here, as if one actor made all writes. */
+  versionsOfHint({ changes }: Hint): HintedVersions {
+    const [[, stamp]] = Object.values(decode(changes)) as [TimestampedValue];
+    return { vector: [{ actor: 0, since: 1, upto: stamp }], dots: [{ actor: 0, stamp }] };
   }
 
   merge(partition: number, changes: EncodedRecordChanges, number: number): EncodedRecordChanges | 'had' {

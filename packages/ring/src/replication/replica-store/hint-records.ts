@@ -12,12 +12,13 @@ import { decodeRecord, encodeRecord, FLAG_HAS_LAST_WRITE_WINS_STAMP } from '@tor
 import { recordSupersedes, winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
+import type { HintedVersions } from '@torc/cluster/hints/hint-successors';
 import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import { RequestIdMap } from '@torc/cluster/replication/request-id-map';
 import { ENTRY_HEADER_BYTES } from '@torc/storage/commit-log/entry';
 import { EngineKey } from '@torc/storage/key';
 import type { Partitions } from '../partitions.ts';
-import { ChangeListReader } from './change-list.ts';
+import { ChangeListReader, keyBytesToString } from './change-list.ts';
 import { EngineKeyMap, type KeyHasher } from './engine-key-map.ts';
 import { readHint, type StoredHint, writeHint } from './state-codec.ts';
 import type { LoadedStateRecord, ReplicationStateRecords } from './state-records.ts';
@@ -212,6 +213,19 @@ function mergeInto(ofKey: HintedKey, bytes: Uint8Array, start: number): void {
     ? bytes
     : encodeRecord(mergeRecords(decodeRecord(ofKey.bytes, ofKey.start), decodeRecord(bytes, start))).slice();
   ofKey.start = supersedes ? start : 0;
+}
+
+export function keyTextOfHint(changes: Uint8Array): string {
+  const reader = new ChangeListReader(changes);
+  reader.next();
+  return keyBytesToString(changes, reader.keyStart, reader.keyEnd);
+}
+
+export function versionsOfHint(changes: Uint8Array): HintedVersions {
+  const reader = new ChangeListReader(changes);
+  reader.next();
+  const { vector, siblings } = decodeRecord(changes, reader.keyEnd, reader.end);
+  return { vector, dots: siblings.map(({ dot }) => dot) };
 }
 
 /** Whether a hint has a separate timestamp for its rank, as the hint of every forwarded write does. */
