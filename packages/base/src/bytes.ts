@@ -78,8 +78,8 @@ const STEP_BYTES = 16;
 const LONG_COPY_BYTES: number = 2 * 1024;
 
 /**
- * Like `copyBytes`, but between DataViews, and without allocating for a short range. When one side is shared memory, it takes less than
- * half the time of `copyBytes`. The ranges must not overlap.
+ * Like `copyBytes`, but between DataViews, and without allocating for a short range. When one side is shared memory, it
+ * takes less than half the time of `copyBytes`. The ranges must not overlap.
  */
 export function copyBetweenDataViews(from: DataView, start: number, end: number, into: DataView, at: number): void {
   const length = end - start;

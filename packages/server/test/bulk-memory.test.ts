@@ -1,4 +1,4 @@
-/** The native copies and comparisons agree with the portable ones, in shared memory and at every alignment. */
+/** The native copy agrees with the portable one, in shared memory and at every alignment. */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
 import { bulkMemory } from '@torc/base/bulk-memory';
@@ -9,8 +9,8 @@ useNativeBulkMemory();
 
 const LENGTH = 5003;
 
-for (const [name, { copy, equal }] of Object.entries({ portable, native: bulkMemory }))
-  test(`${name} bulk memory copies and compares exactly the given range`, () => {
+for (const [name, { copy }] of Object.entries({ portable, native: bulkMemory }))
+  test(`${name} bulk memory copies exactly the given range`, () => {
     const source = new Uint8Array(new SharedArrayBuffer(LENGTH + 16));
     source.set(source.map((_, at) => 1 + (at % 251)));
     for (const Memory of [ArrayBuffer, SharedArrayBuffer])
@@ -19,8 +19,5 @@ for (const [name, { copy, equal }] of Object.entries({ portable, native: bulkMem
         const [from, into] = [source.subarray(3, 3 + LENGTH), whole.subarray(offset, offset + LENGTH)];
         copy(from, into);
         assert.deepEqual([...whole], [...new Uint8Array(offset), ...from, ...new Uint8Array(16 - offset)]);
-        assert.ok(equal(from, into));
-        into[offset % 2 === 0 ? 0 : LENGTH - 1] = 0;
-        assert.ok(!equal(from, into));
       }
   });

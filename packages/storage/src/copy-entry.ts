@@ -9,9 +9,10 @@
  *
  * The source is the result of its key's previous entry, which lies in a segment of the same memtable.
  */
-import { bulkMemory } from '@torc/base/bulk-memory';
+import { assert } from '@torc/base/assert';
 import { copyBytes, readU32, readU53, writeU32, writeU53 } from '@torc/base/bytes';
 import { siblingCount, winningSiblingStamp, winningSiblingValueLength } from '@torc/base/record/encoded-record';
+import { allocateSlabBytes } from '@torc/base/slab';
 import { SOURCE_KEY_AT, SOURCE_STAMP_AT } from './commit-log/entry.ts';
 import { EngineKey } from './key.ts';
 import type { Memtable } from './memtable/memtable.ts';
@@ -19,22 +20,26 @@ import type { Memtable } from './memtable/memtable.ts';
 /** A smaller value costs less to log than to look for. */
 export const MIN_COPIED_BYTES: number = 16 * 1024;
 
-/** Returns the copy for the memtable entry `ref`, or `undefined` unless its value equals that of the entry `source`. */
-export function encodeCopy(memtable: Memtable, ref: number, source: number): Uint8Array | undefined {
+/** Returns the copy for the memtable entry `ref`. It may have overwritten `source`, which had `sourceStamp`. */
+export function encodeCopy(memtable: Memtable, ref: number, source: number, sourceStamp: number): Uint8Array {
   const valueBytes = soleValueBytes(memtable, ref);
-  if (valueBytes < MIN_COPIED_BYTES || valueBytes !== soleValueBytes(memtable, source)) return undefined;
-  const valueOf = (entry: number): Uint8Array =>
-    memtable.bytesOf(entry).subarray(endOf(memtable, entry) - valueBytes, endOf(memtable, entry));
-  if (!bulkMemory.equal(valueOf(ref), valueOf(source))) return undefined;
+  assert(valueBytes >= 0 && valueBytes === soleValueBytes(memtable, source), 'a copy has the value of its source');
   const valueAt = endOf(memtable, ref) - valueBytes;
   const [keyAt, sourceAt, recordAt] = [memtable.keyAt(source), memtable.recordAt(source), memtable.recordAt(ref)];
   const headAt = SOURCE_KEY_AT + sourceAt - keyAt;
-  const copy = new Uint8Array(headAt + valueAt - recordAt);
+  const copy = allocateSlabBytes(headAt + valueAt - recordAt);
   writeU32(copy, 0, sourceAt - keyAt);
-  writeU53(copy, SOURCE_STAMP_AT, winningSiblingStamp(memtable.bytesOf(source), sourceAt));
+  writeU53(copy, SOURCE_STAMP_AT, sourceStamp);
   copyBytes(memtable.bytesOf(source), keyAt, sourceAt, copy, SOURCE_KEY_AT);
   copyBytes(memtable.bytesOf(ref), recordAt, valueAt, copy, headAt);
   return copy;
+}
+
+/** Returns the newest entry of `key` if it can be a source, and if its value ends at `valueEnd` of `bytes`. Else 0. */
+export function findSource(memtable: Memtable, key: EngineKey, bytes: Uint8Array, valueEnd: number): number {
+  const ref = memtable.find(key);
+  if (ref === 0 || memtable.bytesOf(ref) !== bytes || endOf(memtable, ref) !== valueEnd) return 0;
+  return soleValueBytes(memtable, ref) >= MIN_COPIED_BYTES ? ref : 0;
 }
 
 /** Returns the record that a well-formed copy stands for, or `undefined` if the memtable lacks its source. */

@@ -3,11 +3,11 @@
  * cache and the flush marks (`docs/internals/write-path.md`). It is `Engine.writer`.
  */
 import { COLLECTION_RECORD_FORMAT_VERSION } from '@torc/base/record/codec';
-import { isSoleTombstone, winningSiblingType } from '@torc/base/record/encoded-record';
+import { isSoleTombstone, winningSiblingStamp, winningSiblingType } from '@torc/base/record/encoded-record';
 import type { RecordPatchView } from '@torc/base/record/patch';
 import { STRING } from '@torc/base/record/value-type';
 import type { CommitLog } from './commit-log/commit-log.ts';
-import { encodeCopy } from './copy-entry.ts';
+import { encodeCopy, findSource } from './copy-entry.ts';
 import { KEY_COUNT_UNCHANGED } from './commit-log/entry.ts';
 import { FORMAT_VERSION_OF_RELEASE_0_7, FORMAT_VERSION_WITH_FEEDS } from './commit-log/frame.ts';
 import type { DirectoryFormat } from './directory-format.ts';
@@ -47,8 +47,9 @@ export class PointWriter {
   readonly #log: CommitLog;
   readonly #flushMarks: FlushMarkTracker;
   readonly #format: DirectoryFormat;
-  /** The memtable entry whose value the next large record probably has, or 0. */
+  /** The memtable entry whose value the staged record has, or 0. */
   #source = 0;
+  #sourceStamp = 0;
 
   constructor(parts: EngineParts, log: CommitLog, flushMarks: FlushMarkTracker, format: DirectoryFormat) {
     this.memtable = parts.memtables.active.memtable;
@@ -60,15 +61,25 @@ export class PointWriter {
 
   switchMemtable(memtable: Memtable): void {
     this.memtable = memtable;
-    this.#source = 0;
   }
 
   /**
-   * Announces that the value of `key` is about to be written again, so that the log can name it instead of repeating
-   * it. This is only a hint: the values are compared. Replication reads the log's entries, and needs them whole.
+   * Returns the entry of a large value that was just read from `key`, if it can be written again from where it is, and
+   * otherwise 0. It stays there for this turn, unless `key` is written. Replication needs the log's entries whole.
    */
-  expectCopyOf(key: EngineKey): void {
-    this.#source = this.#parts.pending.agreedBatch === undefined ? this.memtable.find(key) : 0;
+  findSource(key: EngineKey, bytes: Uint8Array, valueEnd: number): number {
+    return this.#parts.pending.agreedBatch === undefined ? findSource(this.memtable, key, bytes, valueEnd) : 0;
+  }
+
+  /**
+   * Lets the log name `source`, a result of `findSource` for `bytes`, instead of repeating its value. Call it between
+   * `stage` and the first change of the staged record, which must get that value and no siblings.
+   */
+  markAsCopyOf(source: number, bytes: Uint8Array): void {
+    const { memtable } = this;
+    if (memtable.bytesOf(source) !== bytes || !memtable.isNewest(source)) return;
+    this.#source = source;
+    this.#sourceStamp = winningSiblingStamp(bytes, memtable.recordAt(source));
   }
 
   /**
@@ -82,8 +93,8 @@ export class PointWriter {
     // have overwritten the old record in place.
     this.#log.requireRunning();
     this.liveBytes?.beforeStage(view);
-    // The source of a copy must stay intact until it has been compared.
-    return this.memtable.stage(key, view.ref, recordBytes, this.#log.openBatch, sameShape && view.ref !== this.#source);
+    this.#source = 0;
+    return this.memtable.stage(key, view.ref, recordBytes, this.#log.openBatch, sameShape);
   }
 
   /**
@@ -143,7 +154,7 @@ export class PointWriter {
    * spares the disk most writes to a busy HyperLogLog or bitmap. Replication reads the batch, and needs every version.
    */
   #logLarge(ref: number, view: RecordView, change: number, concernsFlush: boolean): void {
-    if (this.#source !== 0 && this.#logAsCopy(ref, change)) return;
+    if (this.#source !== 0) return this.#logAsCopy(ref, change);
     const { memtable } = this;
     const log = this.#log;
     const [words, recordAt] = [memtable.wordsOf(ref), memtable.recordAt(ref)];
@@ -159,20 +170,17 @@ export class PointWriter {
     log.append(change, words, memtable.keyAt(ref), recordAt, end);
   }
 
-  #logAsCopy(ref: number, change: number): boolean {
+  #logAsCopy(ref: number, change: number): void {
     const { memtable } = this;
     const source = this.#source;
     this.#source = 0;
-    const isUsable = this.#parts.pending.agreedBatch === undefined;
-    const copy = isUsable && memtable.isNewest(source) ? encodeCopy(memtable, ref, source) : undefined;
-    if (copy === undefined) return false;
+    const copy = encodeCopy(memtable, ref, source, this.#sourceStamp);
     this.#format.raise(FORMAT_VERSION_OF_RELEASE_0_7);
     // The earlier entries of both keys become final, because recovery reads the source at this point.
     this.#log.open.forget(source);
     this.#log.open.forget(ref);
     this.#log.admitEntry().appendCopy(change, memtable.wordsOf(ref), memtable.keyAt(ref), memtable.recordAt(ref), copy);
     memtable.copies.add(ref);
-    return true;
   }
 
   /** Call for each write that may give a key a value. An overwrite does so only if a flush has hidden the old one. */

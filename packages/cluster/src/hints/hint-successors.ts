@@ -2,21 +2,11 @@
  * Finds the queued hints that a newer one supersedes. Merging only the newer one gives the same record, so a backlog of
  * writes to busy keys costs a leader one merge for each key. Several nodes can accept hints faster than it merges them.
  */
-import type { Dot } from '@torc/base/record/dot';
-import { vectorCoversDot, type VersionVector } from '@torc/base/record/version-vector';
+import { vectorCoversDot } from '@torc/base/record/version-vector';
+import type { HintedVersions, ReplicaStore } from '../replication/changes.ts';
 import type { Hint } from '../replication/messages.ts';
 
-/** The versions of a hint's record, without their values. */
-export interface HintedVersions {
-  readonly vector: VersionVector;
-  readonly dots: readonly Dot[];
-}
-
-export interface HintDecoder {
-  /** Equal for hints of the same key. */
-  keyOfHint(hint: Hint): string;
-  versionsOfHint(hint: Hint): HintedVersions;
-}
+export type HintDecoder = Pick<ReplicaStore, 'keyOfHint' | 'versionsOfHint'>;
 
 export interface QueuedHint {
   readonly id: string;

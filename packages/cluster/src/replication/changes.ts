@@ -3,7 +3,8 @@
  * records and SSTables.
  */
 import { dataViewOf } from '@torc/base/bytes';
-import type { HintDecoder } from '../hints/hint-successors.ts';
+import type { Dot } from '@torc/base/record/dot';
+import type { VersionVector } from '@torc/base/record/version-vector';
 import type { PackedLogEntries } from './codec/entries.ts';
 import type { PersistedPartitionState, PersistedReplicationStreamState } from './persisted-state.ts';
 import type { RequestId, Hint } from './messages.ts';
@@ -169,12 +170,18 @@ export interface TrailingEntrySource {
   takeEntries(scope: TrailingScope): readonly TrailingEntry[];
 }
 
+/** The versions in a hint's record, without their values. */
+export interface HintedVersions {
+  readonly vector: VersionVector;
+  readonly dots: readonly Dot[];
+}
+
 /**
  * The replication protocol's interface to local storage, which holds records, replication state and hinted writes.
  * Writes are collected in batches, and a batch survives a crash either whole or not at all. All writes made during one
  * call into the protocol go into the same batch.
  */
-export interface ReplicaStore extends HintDecoder {
+export interface ReplicaStore {
   /**
    * The sequence number of the write batch that is currently open. Batches become durable in order, and the node
    * reports their progress to the protocol by calling `Leadership.durable`.
@@ -251,6 +258,9 @@ export interface ReplicaStore extends HintDecoder {
   forgetHint(id: RequestId): void;
   /** Whether the hint's request may also have been sent to a leader. */
   mayHaveBeenForwarded(hint: Hint): boolean;
+  /** Equal for hints of the same key. */
+  keyOfHint(hint: Hint): string;
+  versionsOfHint(hint: Hint): HintedVersions;
   /**
    * Merges a hinted write into the local replica, and returns the resulting changes. After the merge, reads of the key
    * must wait until log index `number` is committed. Returns `had` if the local record is already at least as new.

@@ -1,8 +1,8 @@
 /** Tests the order in which a leader merges the hints of several holders. */
 import assert from 'node:assert/strict';
 import { it } from 'node:test';
-import type { HintedVersions } from '../../src/hints/hint-successors.ts';
 import { MergeQueue } from '../../src/hints/merge-queue.ts';
+import type { HintedVersions } from '../../src/replication/changes.ts';
 import type { Hint } from '../../src/replication/messages.ts';
 
 type TestHint = Hint & HintedVersions & { key: string };
@@ -59,7 +59,7 @@ it('a hint is replaced only by one of its key that has seen it', () => {
 
 it('a hint that arrives after its successor is replaced too, unless it is a retry', () => {
   const queue = new MergeQueue(decoder);
-  const [oldest, older, newest] = [1, 2, 3].map((count) => hintOf('a', 1, count)) as [Hint, Hint, Hint];
+  const [oldest, older, newest] = [hintOf('a', 1, 1), hintOf('a', 1, 2), hintOf('a', 1, 3)];
   queue.setOutcome(oldest, 'skipped');
   for (const hint of [newest, older, oldest]) queue.add(1, hint);
   assert.deepEqual(drain(queue), ['1.1 by 1.1', '1.3 by 1.3', '1.2 by 1.3']);

@@ -16,7 +16,7 @@ import { timeSlicedCommandHandler, type TimeSlicedSteps } from '../slicing/slice
 import { copyKeyArg } from '../table/keys.ts';
 import { OK_REPLY, INTEGER_ONE_REPLY, type CommandTableRow } from '../table/row.ts';
 import { readPagedStringInSteps } from '../values/paged-string-reads.ts';
-import { copyOfViewedValue, expectCopyOfViewedValue } from '../values/rewrite.ts';
+import { copyOfViewedValue, reuseViewedValue } from '../values/rewrite.ts';
 
 const rename: CommandTableRow = {
   name: 'rename',
@@ -145,35 +145,41 @@ function isSameKey(call: Call): boolean {
 
 /** Copies a key that exists, and deletes it if `removes`. */
 function* copyKey(call: Call, from: Place, to: Place, removes: boolean): TimeSlicedSteps {
-  const { args, keyspace, next, view } = call;
   // As in Redis, the destination counts as a new key even if it replaces a value.
-  const isNew = isNewKeyEventEnabled(call) && readKey(call, to.arg, to.db);
+  if (isNewKeyEventEnabled(call) && readKey(call, to.arg, to.db)) notifyKeyspaceEvent(call, 'new', to.arg, to.db);
   const source = openCollectionOfAnyType(call, from.arg, from.db);
-  expectCopyOfViewedValue(call, from.arg, from.db);
-  const value = copyOfViewedValue(call);
-  const { expiresAtMs, type } = view;
-  if (isNew) notifyKeyspaceEvent(call, 'new', to.arg, to.db);
-  if (source !== undefined && type === PAGED_STRING && call.node.keepsSiblings(to.db)) {
-    const whole = yield* readPagedStringInSteps(new PagedString(source));
-    next.value(whole, 0, whole.length, expiresAtMs).fromStored(whole.length);
+  if (source === undefined) {
+    reuseViewedValue(call, from.arg, from.db, call.view.expiresAtMs);
     writeKey(call, to.arg, to.db);
-  } else if (source === undefined || (removes && keepsPages(call, source, from, to))) {
-    next.value(value, 0, value.length, expiresAtMs).typed(type).fromStored(value.length);
-    writeKey(call, to.arg, to.db);
-  } else {
-    call.node.engine.admit(false);
-    announceCopy(call, source, from);
-    if (isNewKeyEventEnabled(call)) notifyIfNewKey(call, to.arg, to.db);
-    const template = { type: type as HeadType, emptyHead: ByteRange.of(value), expiresAtMs };
-    const [start, end] = [args.starts[to.arg] as number, args.ends[to.arg] as number];
-    yield* copyPages(source, keyspace.newCollection(to.db, args.bytes, start, end, template));
-  }
+  } else yield* copyCollection(call, source, from, to, removes);
   if (removes) {
     const verb = from.db === to.db ? 'rename' : 'move';
     removeKey(call, from.arg, from.db);
     notifyKeyspaceEvent(call, `${verb}_from`, from.arg, from.db);
     notifyKeyspaceEvent(call, `${verb}_to`, to.arg, to.db);
   } else notifyKeyspaceEvent(call, 'copy_to', to.arg, to.db);
+}
+
+/** `call.view` must show the head of `source`. */
+function* copyCollection(call: Call, source: Collection, from: Place, to: Place, removes: boolean): TimeSlicedSteps {
+  const { args, keyspace, next } = call;
+  const { expiresAtMs, type } = call.view;
+  const head = copyOfViewedValue(call);
+  if (type === PAGED_STRING && call.node.keepsSiblings(to.db)) {
+    const whole = yield* readPagedStringInSteps(new PagedString(source));
+    next.value(whole, 0, whole.length, expiresAtMs).fromStored(whole.length);
+    writeKey(call, to.arg, to.db);
+  } else if (removes && keepsPages(call, source, from, to)) {
+    next.value(head, 0, head.length, expiresAtMs).typed(type).fromStored(head.length);
+    writeKey(call, to.arg, to.db);
+  } else {
+    call.node.engine.admit(false);
+    announceCopy(call, source, from);
+    if (isNewKeyEventEnabled(call)) notifyIfNewKey(call, to.arg, to.db);
+    const template = { type: type as HeadType, emptyHead: ByteRange.of(head), expiresAtMs };
+    const [start, end] = [args.starts[to.arg] as number, args.ends[to.arg] as number];
+    yield* copyPages(source, keyspace.newCollection(to.db, args.bytes, start, end, template));
+  }
 }
 
 /**

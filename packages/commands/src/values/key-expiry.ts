@@ -6,13 +6,15 @@ import { HASH, STRING } from '@torc/base/record/value-type';
 import { wholeHashExpiresAtMs, setWholeHashExpiry } from '@torc/collections/types/hash-lifetime';
 import type { KeyReadResultView } from '@torc/node/store/views';
 import type { Call } from '../call.ts';
+import { writeKey } from '../key-access.ts';
 import { runTimeSlicedSteps, type TimeSlicedSteps } from '../slicing/sliced.ts';
 import { hasBufferedWrite, inWriteSet, moveIntoPages, shouldEditInPages } from './paged-string-edits.ts';
 import {
   copyOfViewedValue,
-  expectCopyOfViewedValue,
+  isLargeString,
   MAX_REUSED_COPY_BYTES,
   replaceValueKeepingType,
+  reuseViewedValue,
 } from './rewrite.ts';
 
 /** Returns 0 if the key has no expiry. It must have a value. */
@@ -32,10 +34,17 @@ export function setKeyExpiry(call: Call, expiresAtMs: number): void {
   // A string that the transaction has written is stored only once anyway.
   if (type === STRING && length >= minPagedBytes && !hasBufferedWrite(call) && shouldEditInPages(call, length, 0))
     return moveWithExpiry(call, length, expiresAtMs);
-  // A copy takes new memory, whereas an expiry that is refreshed again and again is overwritten in place.
-  if (expiresAtMs === 0) expectCopyOfViewedValue(call, 1, call.db);
+  // A refreshed expiry is logged whole, because recovery would otherwise copy the value for each of many small entries.
+  if (expiresAtMs === 0 && isLargeString(call.view)) return persistLargeString(call);
   const value = copyOfViewedValue(call);
   replaceValueKeepingType(call, value, type === HASH ? setWholeHashExpiry(value, expiresAtMs) : expiresAtMs);
+}
+
+function persistLargeString(call: Call): void {
+  inWriteSet(call, () => {
+    reuseViewedValue(call, 1, call.db, 0);
+    writeKey(call, 1);
+  });
 }
 
 function moveWithExpiry(call: Call, length: number, expiresAtMs: number): void {

@@ -3,10 +3,11 @@ import { ByteRange } from '@torc/base/byte-range';
 import { copyBetweenDataViews, copyBytes, dataViewOf } from '@torc/base/bytes';
 import { STRING } from '@torc/base/record/value-type';
 import { allocateSlabBytes, copyToSlab, MAX_SLAB_ARRAY_BYTES } from '@torc/base/slab';
+import type { KeyReadResultView } from '@torc/node/store/views';
 import { MIN_COPIED_BYTES } from '@torc/storage/copy-entry';
+import { EngineKey } from '@torc/storage/key';
 import type { Call } from '../call.ts';
 import { readKey, requireKeyAndValueSizeLimits, requireStringType, writeKey } from '../key-access.ts';
-import { copyKeyArg } from '../table/keys.ts';
 import { loadWholeString, stringLengthOf } from './paged-string-reads.ts';
 
 /** Allocating and collecting a buffer of this size costs more than filling it. */
@@ -14,10 +15,23 @@ export const MAX_REUSED_COPY_BYTES: number = 256 * 1024;
 
 let reusedCopy: ByteRange | undefined;
 
-/** Announces that the value that was just read from the key in argument `arg` is about to be written again. */
-export function expectCopyOfViewedValue({ args, node, view }: Call, arg: number, db: number): void {
-  if (view.type === STRING && view.valueEnd - view.valueStart >= MIN_COPIED_BYTES)
-    node.engine.writer.expectCopyOf(copyKeyArg(args, db, arg));
+export function isLargeString({ type, valueStart, valueEnd }: KeyReadResultView): boolean {
+  return type === STRING && valueEnd - valueStart >= MIN_COPIED_BYTES;
+}
+
+/**
+ * Sets `call.next` to the value that was just read from the key in argument `arg`. A large string may stay in the
+ * memtable, so this must run in a write set, which notices if a full disk undoes that value meanwhile.
+ */
+export function reuseViewedValue(call: Call, arg: number, db: number, expiresAtMs: number): void {
+  const { args, next, node, view } = call;
+  const { bytes, type, valueStart, valueEnd } = view;
+  const [start, end] = [args.starts[arg] as number, args.ends[arg] as number];
+  const key = isLargeString(view) ? new EngineKey().pointAt(db, args.bytes, start, end) : undefined;
+  const source = key === undefined ? 0 : node.engine.writer.findSource(key, bytes, valueEnd);
+  if (source !== 0) next.value(bytes, valueStart, valueEnd, expiresAtMs).borrowedFrom(source);
+  else next.value(copyOfViewedValue(call), 0, valueEnd - valueStart, expiresAtMs).typed(type);
+  next.fromStored(valueEnd - valueStart);
 }
 
 /** Copies the value that was just read. The copy of a string is valid only until the next call, or the next yield. */

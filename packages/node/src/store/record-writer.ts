@@ -204,12 +204,11 @@ export class RecordWriter {
     const version = this.#aim(next, old.start);
     const change = keyCountDeltaOfWrite(!winningSiblingIsTombstone(old.bytes, old.start), !next.tombstone);
     const clockBytes = versionVectorEndOffset(words, old.start);
-    const ref = engine.writer.stage(
-      key,
-      old,
-      clockBytes + optionalRecordFieldsBytes(version) + version.valueBytes,
-      true,
-    );
+    const sizeBytes = clockBytes + optionalRecordFieldsBytes(version) + version.valueBytes;
+    // A record that keeps its value is overwritten in place only if the value need not move.
+    const keepsValue = next.source === old.ref && next.bytes === old.bytes;
+    const ref = engine.writer.stage(key, old, sizeBytes, !keepsValue || sizeBytes === old.end - old.start);
+    if (next.source !== 0) engine.writer.markAsCopyOf(next.source, next.bytes);
     const into = engine.memtable.bytesOf(ref);
     const at = engine.memtable.recordAt(ref);
     // Copy the old record's version vector into a newly allocated memtable entry. An entry that is overwritten in place
@@ -217,7 +216,8 @@ export class RecordWriter {
     if (ref !== old.ref) copyBytes(old.bytes, old.start, old.start + clockBytes, into, at);
     const intoWords = engine.memtable.wordsOf(ref);
     const namesAt = overwriteRecordInPlace(intoWords, at, this.#seen.own + at - old.start, version);
-    this.#values.copy(next, into, intoWords, writeOptionalRecordFields(into, namesAt, version));
+    const valueAt = writeOptionalRecordFields(into, namesAt, version);
+    if (!keepsValue || ref !== old.ref) this.#values.copy(next, into, intoWords, valueAt);
     this.#publisher.publish(ref, key, old, change);
   }
 
@@ -253,6 +253,7 @@ export class RecordWriter {
     const version = this.#aim(next, oldAt);
     const change = keyCountDeltaOfWrite(found && !winningSiblingIsTombstone(old.bytes, oldAt), !next.tombstone);
     const ref = engine.writer.stage(key, old, recordSizeAfterBlindWrite(intervals, version), false);
+    if (next.source !== 0) engine.writer.markAsCopyOf(next.source, next.bytes);
     const into = engine.memtable.bytesOf(ref);
     const words = engine.memtable.wordsOf(ref);
     const at = engine.memtable.recordAt(ref);

@@ -78,6 +78,8 @@ export class ValueVersionToWrite {
   storedBytes = 0;
   /** Like `storedBytes`, for the number of siblings. Merges can give a key more of them than a write may. */
   storedSiblings = 0;
+  /** The memtable entry in which the value lies (`PointWriter.findSource`), or 0. A write set need not copy it then. */
+  source = 0;
 
   value(bytes: Uint8Array, start: number, end: number, expiresAtMs: number): this {
     // Assign only if the array differs, to avoid V8's write barrier. The values of pipelined commands usually share one
@@ -91,6 +93,7 @@ export class ValueVersionToWrite {
     this.id = undefined;
     this.storedBytes = 0;
     this.storedSiblings = 0;
+    this.source = 0;
     return this;
   }
 
@@ -101,6 +104,11 @@ export class ValueVersionToWrite {
   fromStored(storedBytes: number, storedSiblings = 0): this {
     this.storedBytes = storedBytes;
     this.storedSiblings = storedSiblings;
+    return this;
+  }
+
+  borrowedFrom(source: number): this {
+    this.source = source;
     return this;
   }
 
@@ -119,6 +127,7 @@ export class ValueVersionToWrite {
     this.type = STRING;
     this.id = undefined;
     this.storedSiblings = 0;
+    this.source = 0;
     return this;
   }
 

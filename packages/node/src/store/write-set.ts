@@ -11,12 +11,13 @@
  *    writes of the same key then start from that record.
  * 4. A key or page that is written many times is stored once, and counts once towards the size in the commit log.
  * 5. Collections are changed through drafts, which leave the stored heads and pages untouched until `apply`.
- *    The drafts may borrow memory from a memtable, so none is released while the set exists.
+ * 6. Drafts and large copied values may borrow memory from a memtable, so none is released while the set exists.
+ *    Writes are applied in order, so a borrowed value is stored before a later write of its key overwrites it.
  */
 // oxlint-disable max-lines -- buffering, savepoints and applying all work on one private list of writes
 import { assert } from '@torc/base/assert';
 import { ByteRange } from '@torc/base/byte-range';
-import { copyBytes, equalBytes } from '@torc/base/bytes';
+import { copyBytes, dataViewOf, equalBytes } from '@torc/base/bytes';
 import { Refusal } from '@torc/base/errors';
 import type { TorcRecord } from '@torc/base/record/record';
 import type { VersionVector } from '@torc/base/record/version-vector';
@@ -69,6 +70,8 @@ export interface PendingWrite
   replacedBytes: number;
   /** The head of a collection that is being edited. It replaces the value in the shared buffer, which is then empty. */
   readonly draft: UncommittedPageDraft | undefined;
+  /** A value that stays in the memtable. Like a draft, it replaces the value in the shared buffer. */
+  readonly borrowed: { readonly source: number; readonly value: ByteRange } | undefined;
   readonly bucket: number;
   readonly position: number;
   readonly hash: number;
@@ -120,6 +123,7 @@ export class WriteSet implements PageReader, PageEditor {
   #pages: PendingPageWrites | undefined;
   #keyChanges: BufferedKeyExistenceChanges | undefined;
   #editsOldHead = false;
+  #hasBorrowed = false;
   readonly #store: RecordStore;
   readonly #source: WriteSetSource;
   #writes: PendingWrite[] = [];
@@ -204,7 +208,7 @@ export class WriteSet implements PageReader, PageEditor {
     into.live = isLive;
     into.pendingBatch = 0;
     if (!isLive) return false;
-    const content = draft?.content();
+    const content = draft?.content() ?? write.borrowed?.value;
     into.bytes = content?.bytes ?? this.#scratch.bytes;
     into.words = content?.words;
     into.valueStart = content?.start ?? write.valueStart;
@@ -369,11 +373,12 @@ export class WriteSet implements PageReader, PageEditor {
     const last = this.#writes.at(-1);
     const keyStart = last?.valueEnd ?? 0;
     const valueStart = keyStart + end - start;
-    const valueEnd = valueStart + next.valueEnd - next.valueStart;
+    const borrowed = next.source === 0 || this.copiesPages ? undefined : this.#borrow(next);
+    const valueEnd = borrowed === undefined ? valueStart + next.valueEnd - next.valueStart : valueStart;
     if (valueEnd > this.#scratch.bytes.length) this.#scratch = this.#scratch.grownTo(valueEnd);
     const { bytes, words } = this.#scratch;
     copyBytes(key.bytes, start, end, bytes, keyStart);
-    if (draft === undefined) this.#values.copy(next, bytes, words, valueStart);
+    if (draft === undefined && borrowed === undefined) this.#values.copy(next, bytes, words, valueStart);
     const { logBytes, highest } = totals;
     const write = {
       bucket,
@@ -390,6 +395,7 @@ export class WriteSet implements PageReader, PageEditor {
       savepoint: this.size,
       count: (last?.count ?? 0) + 1,
       draft,
+      borrowed,
       previous,
       collision,
       isReplaced: false,
@@ -404,6 +410,11 @@ export class WriteSet implements PageReader, PageEditor {
     if (this.#latest !== undefined) this.#latest.set(hash, write);
     else if (this.#writes.length > MAX_SEARCHED) this.#latest = indexByHash(this.#writes);
     if (previous !== undefined) previous.isReplaced = true;
+  }
+
+  #borrow({ bytes, source, valueStart, valueEnd }: ValueVersionToWrite): PendingWrite['borrowed'] {
+    this.#hasBorrowed = true;
+    return { source, value: new ByteRange(bytes, dataViewOf(bytes), valueStart, valueEnd) };
   }
 
   writeSeen(key: EngineKey, next: ValueVersionToWrite, context: VersionVector): void {
@@ -568,9 +579,9 @@ export class WriteSet implements PageReader, PageEditor {
     }
   }
 
-  /** Only drafts borrow memory, and every edit of a collection adds to the journal. */
+  /** Every edit of a collection adds to the journal. */
   #assertNotReleased(): void {
-    if (this.#journal.end === 0 || this.copiesPages) return;
+    if ((this.#journal.end === 0 && !this.#hasBorrowed) || this.copiesPages) return;
     assert(this.#store.pages.releases.count === this.#releaseCountAtStart, PAGE_USED_AFTER_RELEASE_MESSAGE);
   }
 
@@ -611,7 +622,7 @@ export class WriteSet implements PageReader, PageEditor {
   }
 
   #versionOf(write: PendingWrite): ValueVersionToWrite {
-    const { draft, expiresAtMs, id, storedBytes, tombstone, type, valueEnd, valueStart } = write;
+    const { borrowed, draft, expiresAtMs, id, storedBytes, tombstone, type, valueEnd, valueStart } = write;
     if (draft !== undefined) {
       const { bytes, start, end } = draft.content();
       return this.#next
@@ -620,7 +631,12 @@ export class WriteSet implements PageReader, PageEditor {
         .fromStored(end - start);
     }
     if (tombstone) this.#next.deletion();
-    else this.#next.value(this.#scratch.bytes, valueStart, valueEnd, expiresAtMs).typed(type);
+    else if (borrowed === undefined)
+      this.#next.value(this.#scratch.bytes, valueStart, valueEnd, expiresAtMs).typed(type);
+    else {
+      const { bytes, start, end } = borrowed.value;
+      this.#next.value(bytes, start, end, expiresAtMs).borrowedFrom(borrowed.source);
+    }
     return this.#next.fromStored(storedBytes).named(id);
   }
 

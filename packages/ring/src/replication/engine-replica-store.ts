@@ -25,6 +25,7 @@ import {
   type PartitionKeyRange,
   type TrailingEntrySource,
   byteRangeOfRecordChanges,
+  type HintedVersions,
 } from '@torc/cluster/replication/changes';
 import { type PackedLogEntries, partitionOfEntryAt, unpackEntries } from '@torc/cluster/replication/codec/entries';
 import type { PartitionStateAtStartup } from '@torc/cluster/leadership';
@@ -33,7 +34,6 @@ import type {
   LogRangeWithoutPartitionWrites,
   PersistedReplicationStreamState,
 } from '@torc/cluster/replication/persisted-state';
-import type { HintedVersions } from '@torc/cluster/hints/hint-successors';
 import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import type { LogPosition } from '@torc/cluster/replication/position';
 import { EMPTY_REPLICA_STATE } from '@torc/cluster/replication/replica';

@@ -8,9 +8,9 @@ import type {
   EncodedKeys,
   KeySet,
   RecordPageForKeyRange,
+  HintedVersions,
 } from '@torc/cluster/replication/changes';
 import { type PackedLogEntries, unpackEntries } from '@torc/cluster/replication/codec/entries';
-import type { HintedVersions } from '@torc/cluster/hints/hint-successors';
 import type { PartitionStateAtStartup } from '@torc/cluster/leadership';
 import {
   tombstonePurgeHorizonOf,

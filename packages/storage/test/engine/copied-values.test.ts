@@ -10,16 +10,15 @@ const KEYS = ['a', 'b', 'long name'];
 
 const valueOf = (stamp: number): string => `${stamp}`.padStart(MIN_COPIED_BYTES, '.');
 
-test('a copied value is logged once, unless it differs, has been flushed, or the log is replicated', async () => {
-  for (const obstacle of ['none', 'differs', 'flushed', 'replicated']) {
+test('a copied value is logged once, unless it has been flushed or the log is replicated', async () => {
+  for (const obstacle of ['none', 'flushed', 'replicated']) {
     const world = new World();
     const engine = await world.open();
     put(engine, keyOf('a'), recordOf(1, valueOf(1)));
     await world.turn();
     if (obstacle === 'flushed') await world.scheduler.settle(engine.flush());
     if (obstacle === 'replicated') engine.pending.waitFor({ agreedBatch: 0 });
-    engine.writer.expectCopyOf(keyOf('a'));
-    put(engine, keyOf('b'), recordOf(2, valueOf(obstacle === 'differs' ? 2 : 1)));
+    put(engine, keyOf('b'), recordOf(2, valueOf(1)), { copies: keyOf('a') });
     assert.equal(engine.openBytes < 100, obstacle === 'none', obstacle);
     assert.equal(engine.formatVersion === FORMAT_VERSION_OF_RELEASE_0_7, obstacle === 'none', obstacle);
   }
@@ -28,10 +27,10 @@ test('a copied value is logged once, unless it differs, has been flushed, or the
 test('a copy has the bytes that the page on the format shows', async () => {
   const engine = await new World().open();
   const source = put(engine, keyOf('a'), recordOf(1, valueOf(1)));
-  const copy = encodeCopy(engine.memtable, put(engine, keyOf('b'), recordOf(2, valueOf(1))), source);
+  const copy = encodeCopy(engine.memtable, put(engine, keyOf('b'), recordOf(2, valueOf(1))), source, 1);
   const sourcePart = ['07000000', '0100000000000000', '0000f21cf09561'].join('');
   const header = ['0100010001000000', '0040000001000000', '0200000000000000', '0000000000000000'].join('');
-  assert.equal(copy?.toHex(), `${sourcePart}${header}0100000001000000000000000200000000000000`);
+  assert.equal(copy.toHex(), `${sourcePart}${header}0100000001000000000000000200000000000000`);
 });
 
 test('copies and overwrites survive refused batches, flushes and crashes', async () => {
@@ -43,10 +42,9 @@ test('copies and overwrites survive refused batches, flushes and crashes', async
     const change = (): void => {
       const [from, to] = [random.pick(KEYS), random.pick(KEYS)];
       stamp += 1;
-      // Some hints are wrong, and some are for a write that never comes.
-      if (random.chance(0.7)) engine.writer.expectCopyOf(keyOf(from));
-      values.set(to, random.pick([values.get(from), values.get(from), valueOf(stamp), valueOf(stamp), undefined]));
-      put(engine, keyOf(to), recordOf(stamp, values.get(to)));
+      const isCopy = random.chance(0.5);
+      values.set(to, isCopy ? values.get(from) : random.pick([valueOf(stamp), valueOf(stamp), undefined]));
+      put(engine, keyOf(to), recordOf(stamp, values.get(to)), { copies: isCopy ? keyOf(from) : undefined });
     };
     for (let round = 0; round < 25; round += 1) {
       const isRefused = round > 0 && random.chance(0.2);

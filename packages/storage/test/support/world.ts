@@ -170,21 +170,31 @@ export function recordOf(stamp: number, value?: Uint8Array | string, expiresAtMs
 }
 
 export interface PutOptions {
+  /** The key whose value the record has. */
+  readonly copies?: EngineKey | undefined;
   /** Whether to merge the record with the stored one, as for a write from another replica. */
   readonly merges?: boolean;
 }
 
 /** Writes a record, reading synchronously from disk if necessary. Returns the record's memtable reference. */
-export function put(engine: Engine, key: EngineKey, record: TorcRecord, { merges = false }: PutOptions = {}): number {
+export function put(
+  engine: Engine,
+  key: EngineKey,
+  record: TorcRecord,
+  { merges = false, copies }: PutOptions = {},
+): number {
   engine.admit(record.siblings[0]?.tombstone === true);
   const view = new RecordView();
   return engine.withLoaded(() => {
+    const source = copies && engine.read(copies, view) ? engine.writer.findSource(copies, view.bytes, view.end) : 0;
+    const sourceBytes = view.bytes;
     const found = engine.read(key, view);
     const had = found && !winningSiblingIsTombstone(view.bytes, view.start);
     const after = merges && found ? mergeRecords(decode(view), record) : record;
     const has = after.siblings[0]?.tombstone !== true;
     const bytes = encodeRecord(after);
     const ref = engine.writer.stage(key, view, bytes.length, found);
+    if (source !== 0) engine.writer.markAsCopyOf(source, sourceBytes);
     engine.memtable.bytesOf(ref).set(bytes, engine.memtable.recordAt(ref));
     const change = had === has ? KEY_COUNT_UNCHANGED : has ? KEY_COUNT_INCREMENT : KEY_COUNT_DECREMENT;
     engine.writer.publish(ref, key, view, change);

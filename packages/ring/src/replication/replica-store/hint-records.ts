@@ -12,7 +12,7 @@ import { decodeRecord, encodeRecord, FLAG_HAS_LAST_WRITE_WINS_STAMP } from '@tor
 import { recordSupersedes, winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
 import { mergeRecords } from '@torc/base/record/merge';
 import type { TorcRecord } from '@torc/base/record/record';
-import type { HintedVersions } from '@torc/cluster/hints/hint-successors';
+import type { HintedVersions } from '@torc/cluster/replication/changes';
 import type { RequestId, Hint } from '@torc/cluster/replication/messages';
 import { RequestIdMap } from '@torc/cluster/replication/request-id-map';
 import { ENTRY_HEADER_BYTES } from '@torc/storage/commit-log/entry';
