@@ -5,6 +5,7 @@ import { ByteSpan } from '@torc/collections/pages/span';
 import type { PagedString } from '@torc/collections/types/paged-string';
 import type { Call } from '../call.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import { editInPages } from '../values/paged-string-edits.ts';
 import { answerFromPages, STRING_STEP_BYTES, stringLengthOf } from '../values/paged-string-reads.ts';
 import { type BitRange, countBits, findBit } from './bit-strings.ts';
@@ -37,25 +38,35 @@ export function setPagedBit(call: Call, bit: number, on: number, length: number)
 }
 
 export function countPagedBits(call: Call, range: BitRange): void {
-  answerFromPages(call, 1, function* (value) {
-    let count = 0;
-    for (const { bytes, start, first, last } of partsOf(value, range, STRING_STEP_BYTES)) {
-      count += countBits(bytes, start, first, last);
-      if (last < range.last) yield;
-    }
-    call.reply.integer(count);
-  });
+  answerFromPages(call, 1, (value) => replyWithCount(call, value, range));
+}
+
+function* replyWithCount(call: Call, value: PagedString, range: BitRange): TimeSlicedSteps {
+  let count = 0;
+  for (const { bytes, start, first, last } of partsOf(value, range, STRING_STEP_BYTES)) {
+    count += countBits(bytes, start, first, last);
+    if (last < range.last) yield;
+  }
+  call.reply.integer(count);
 }
 
 export function findPagedBit(call: Call, range: BitRange, bit: number, notFound: number): void {
-  answerFromPages(call, 1, function* (value) {
-    for (const { bytes, start, first, last } of partsOf(value, range, FIRST_PART_BYTES)) {
-      const found = findBit(bytes, start, first, last, bit);
-      if (found >= 0) return call.reply.integer(found);
-      if (last < range.last) yield;
-    }
-    call.reply.integer(notFound);
-  });
+  answerFromPages(call, 1, (value) => replyWithPosition(call, value, range, bit, notFound));
+}
+
+function* replyWithPosition(
+  call: Call,
+  value: PagedString,
+  range: BitRange,
+  bit: number,
+  notFound: number,
+): TimeSlicedSteps {
+  for (const { bytes, start, first, last } of partsOf(value, range, FIRST_PART_BYTES)) {
+    const found = findBit(bytes, start, first, last, bit);
+    if (found >= 0) return call.reply.integer(found);
+    if (last < range.last) yield;
+  }
+  call.reply.integer(notFound);
 }
 
 interface Part extends BitRange {

@@ -56,28 +56,26 @@ export function newCollectionBuilder(call: Call, type: CollectionType, expiresAt
 }
 
 function documentBuilder(call: Call, document: Collection): CollectionBuilder {
-  return {
-    *add(event) {
-      if (event.kind !== 'document') return;
-      const text = yield* abortingOnJsonError(canonicalTextOf(event));
-      writeDocumentText(document, checked(call, text).view());
-    },
-    finish: () => requireValid(document.isChanged),
-  };
+  return { add: (event) => addDocument(call, document, event), finish: () => requireValid(document.isChanged) };
+}
+
+function* addDocument(call: Call, document: Collection, event: CollectionItemsEvent): TimeSlicedSteps {
+  if (event.kind !== 'document') return;
+  const text = yield* abortingOnJsonError(canonicalTextOf(event));
+  writeDocumentText(document, checked(call, text).view());
 }
 
 function listBuilder(call: Call, list: Collection): CollectionBuilder {
-  return {
-    *add(event) {
-      const elements = event.kind === 'elements' ? event.elements : [];
-      for (let at = 0; at < elements.length; at += ENTRIES_PER_YIELD) {
-        const spans = elements.slice(at, at + ENTRIES_PER_YIELD).map((element) => checked(call, element));
-        pushElements(list, 'right', spans);
-        yield;
-      }
-    },
-    finish: () => requireValid(list.tree(0).count > 0),
-  };
+  return { add: (event) => addElements(call, list, event), finish: () => requireValid(list.tree(0).count > 0) };
+}
+
+function* addElements(call: Call, list: Collection, event: CollectionItemsEvent): TimeSlicedSteps {
+  const elements = event.kind === 'elements' ? event.elements : [];
+  for (let at = 0; at < elements.length; at += ENTRIES_PER_YIELD) {
+    const spans = elements.slice(at, at + ENTRIES_PER_YIELD).map((element) => checked(call, element));
+    pushElements(list, 'right', spans);
+    yield;
+  }
 }
 
 function setBuilder(call: Call, set: SetCollection): CollectionBuilder {

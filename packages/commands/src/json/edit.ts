@@ -172,13 +172,19 @@ const jsonToggle: CommandTableRow = {
       event: 'json.toggle',
       kind: 'boolean',
       change: (text, span) => [Number(!text.isTrue(span)), replacement(span, String(!text.isTrue(span)))],
-      *reply(reply, results, isLegacy) {
-        if (isLegacy) reply.text(String(results.at(-1) === 1));
-        else yield* replyWithResults(reply, results, false);
-      },
+      reply: replyWithBooleans,
     }),
   ),
 };
+
+function* replyWithBooleans(
+  reply: ReplyBuffer,
+  results: readonly (number | null)[],
+  isLegacy: boolean,
+): TimeSlicedSteps {
+  if (isLegacy) reply.text(String(results.at(-1) === 1));
+  else yield* replyWithResults(reply, results, false);
+}
 
 const jsonStrappend: CommandTableRow = {
   ...GROWING_WRITE,
@@ -195,13 +201,21 @@ const jsonStrappend: CommandTableRow = {
       event: 'json.strappend',
       kind: 'string',
       pathAt: count === 4 ? 2 : count,
-      *change(text, span) {
-        return [(yield* text.stringOf(span)).length + addedBytes, appending(text, span, value.bytes.subarray(1, -1))];
-      },
+      change: (text, span) => appendToString(text, span, value.bytes.subarray(1, -1), addedBytes),
       reply: replyWithResults,
     });
   }),
 };
+
+/** `escaped` stands for `addedBytes` of the string. */
+function* appendToString(
+  text: JsonText,
+  span: Span,
+  escaped: Uint8Array,
+  addedBytes: number,
+): TimeSlicedSteps<Change<number>> {
+  return [(yield* text.stringOf(span)).length + addedBytes, appending(text, span, escaped)];
+}
 
 const jsonArrappend: CommandTableRow = {
   ...GROWING_WRITE,
@@ -221,21 +235,28 @@ const jsonArrinsert: CommandTableRow = {
 
 /** Inserts the arguments from `firstArg` on. Without an index, they are appended. */
 function* insertElements(call: Call, event: KeyEvent, firstArg: number, index: number | undefined): TimeSlicedSteps {
-  const { bytes, depth } = yield* joinValueArgs(call, firstArg);
+  const values = yield* joinValueArgs(call, firstArg);
   yield* editMatches<number>(call, {
     event,
     kind: 'array',
-    *change(text, array) {
-      checkDepth(array.depth + 1 + depth);
-      const count = yield* text.childCount(array);
-      const at = index === undefined ? count : index < 0 ? count + index : index;
-      if (at < 0 || at > count) abortCommand('ERR index out of bounds');
-      const next = at === count ? undefined : yield* text.element(array, at);
-      const splice = next === undefined ? appending(text, array, bytes) : insertionBefore(next, bytes);
-      return [count + call.args.count - firstArg, splice];
-    },
+    change: (text, array) => insertIntoArray(text, array, index, values, call.args.count - firstArg),
     reply: replyWithResults,
   });
+}
+
+function* insertIntoArray(
+  text: JsonText,
+  array: Span,
+  index: number | undefined,
+  { bytes, depth }: Minified,
+  addedCount: number,
+): TimeSlicedSteps<Change<number>> {
+  checkDepth(array.depth + 1 + depth);
+  const count = yield* text.childCount(array);
+  const at = index === undefined ? count : index < 0 ? count + index : index;
+  if (at < 0 || at > count) abortCommand('ERR index out of bounds');
+  const next = at === count ? undefined : yield* text.element(array, at);
+  return [count + addedCount, next === undefined ? appending(text, array, bytes) : insertionBefore(next, bytes)];
 }
 
 function* joinValueArgs(call: Call, firstArg: number): TimeSlicedSteps<Minified> {
@@ -264,14 +285,16 @@ const jsonArrpop: CommandTableRow = {
     return editMatches<Uint8Array | null>(call, {
       event: 'json.arrpop',
       kind: 'array',
-      *change(text, array) {
-        const element = yield* text.element(array, clampIndex(index, yield* text.childCount(array)));
-        return element === undefined ? [null] : [text.bytesOf(element), removal(text, element)];
-      },
+      change: (text, array) => popElement(text, array, index),
       reply: replyWithResults,
     });
   }),
 };
+
+function* popElement(text: JsonText, array: Span, index: number): TimeSlicedSteps<Change<Uint8Array | null>> {
+  const element = yield* text.element(array, clampIndex(index, yield* text.childCount(array)));
+  return element === undefined ? [null] : [text.bytesOf(element), removal(text, element)];
+}
 
 const jsonArrtrim: CommandTableRow = {
   ...WRITE,
@@ -283,18 +306,20 @@ const jsonArrtrim: CommandTableRow = {
     return editMatches<number>(call, {
       event: 'json.arrtrim',
       kind: 'array',
-      *change(text, array) {
-        const count = yield* text.childCount(array);
-        const [first, last] = [clampIndex(start, count), clampIndex(stop, count)];
-        if (count === 0 || start >= count || first > last) return [0, clearing(array)];
-        const kept = [yield* text.element(array, first), yield* text.element(array, last)] as [Span, Span];
-        const before = replacement({ start: array.start + 1, end: kept[0].start });
-        return [last - first + 1, before, replacement({ start: kept[1].end, end: array.end - 1 })];
-      },
+      change: (text, array) => trimArray(text, array, start, stop),
       reply: replyWithResults,
     });
   }),
 };
+
+function* trimArray(text: JsonText, array: Span, start: number, stop: number): TimeSlicedSteps<Change<number>> {
+  const count = yield* text.childCount(array);
+  const [first, last] = [clampIndex(start, count), clampIndex(stop, count)];
+  if (count === 0 || start >= count || first > last) return [0, clearing(array)];
+  const kept = [yield* text.element(array, first), yield* text.element(array, last)] as [Span, Span];
+  const before = replacement({ start: array.start + 1, end: kept[0].start });
+  return [last - first + 1, before, replacement({ start: kept[1].end, end: array.end - 1 })];
+}
 
 /** Resolves a negative index, and moves one that is out of range to the nearest element. */
 function clampIndex(index: number, count: number): number {

@@ -151,12 +151,15 @@ const jsonArrindex: CommandTableRow = {
     yield* inspect(call, 1, {
       kind: 'array',
       ifKeyMissing: () => abortCommand(noSuchPath(call, 2)),
-      *answer(reply, text, span) {
-        reply.integer(yield* indexOf({ text, span }, { text: wanted, span: wanted.root }, start, stop));
-      },
+      answer: (reply, text, span) =>
+        replyWithInteger(reply, indexOf({ text, span }, { text: wanted, span: wanted.root }, start, stop)),
     });
   }),
 };
+
+function* replyWithInteger(reply: ReplyBuffer, steps: TimeSlicedSteps<number>): TimeSlicedSteps {
+  reply.integer(yield* steps);
+}
 
 /** `stop` is exclusive, and 0 stands for the end. As in Redis, a `start` beyond the end means the last element. */
 function* indexOf({ text, span: array }: Value, wanted: Value, start: number, stop: number): TimeSlicedSteps<number> {

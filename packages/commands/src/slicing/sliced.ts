@@ -6,6 +6,8 @@
  * The generator may be abandoned at any `yield` and started again, so it must keep its state in local variables. Across
  * a `yield` it may keep collections, and cursors and spans of collections that it does not change. It must not keep
  * `call.view` or shared buffers.
+ *
+ * Declare generator functions once, not in each call: V8 takes about 5 µs to create one, with a prototype of its own.
  */
 import { Restart } from '@torc/node/scheduling/restart';
 import type { Call } from '../call.ts';

@@ -1,4 +1,5 @@
 /** ZRANGE, its older forms such as ZREVRANGEBYSCORE, and ZRANGESTORE. */
+import type { SortedSet } from '@torc/collections/types/sorted-set';
 import { NOT_AN_INTEGER, SYNTAX_ERROR } from '../args.ts';
 import type { Call } from '../call.ts';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
@@ -94,19 +95,21 @@ const zrangestore: CommandTableRow = {
     const query = parseQuery(call, { by: undefined, isReverse: undefined, isStore: true });
     if (typeof query === 'string') return call.reply.error(query);
     const source = lookUpSortedSet(call, 2);
-    yield* storeSortedSet(call, 1, 'zrangestore', function* (result): TimeSlicedSteps {
-      if (source === undefined) return;
-      const { first, count } = resolveRangeToRanks(source, query.range, query);
-      const pace = new YieldPacer();
-      const members = source.from(first);
-      for (let left = count; left > 0 && members.next(); left -= 1) {
-        const { member, score } = members;
-        result.queueNew(member, score);
-        if (pace.shouldYield(member.length)) yield;
-      }
-    });
+    yield* storeSortedSet(call, 1, 'zrangestore', (result) => copyRange(source, query, result));
   }),
 };
+
+function* copyRange(source: SortedSet | undefined, query: Query, result: SortedSet): TimeSlicedSteps {
+  if (source === undefined) return;
+  const { first, count } = resolveRangeToRanks(source, query.range, query);
+  const pace = new YieldPacer();
+  const members = source.from(first);
+  for (let left = count; left > 0 && members.next(); left -= 1) {
+    const { member, score } = members;
+    result.queueNew(member, score);
+    if (pace.shouldYield(member.length)) yield;
+  }
+}
 
 export const ZRANGE_COMMANDS: readonly CommandTableRow[] = [
   {

@@ -177,9 +177,7 @@ function storingRow(operation: Operation): CommandTableRow {
     keySpecs: [{ flags: ['OW', 'update'] }, { flags: ['RO', 'access'], countAt: 2 }],
     ...timeSlicedCommandHandler(function* (call): TimeSlicedSteps {
       const request = yield* parseRequest(call, operation, 'store');
-      yield* storeSortedSet(call, 1, name, function* (result): TimeSlicedSteps {
-        yield* combine(request, result);
-      });
+      yield* storeSortedSet(call, 1, name, (result) => combine(request, result));
     }),
   };
 }

@@ -7,6 +7,7 @@ import type { Call } from '../call.ts';
 import { argBytes } from '../collection-access.ts';
 import { lookUpStringOrHead, lookUpStringPart } from '../key-access.ts';
 import { notifyKeyspaceEvent } from '../pubsub/notify.ts';
+import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { clampToSafeInteger } from '../values/int64.ts';
 import { editInPages, shouldEditInPages, writeInSteps } from '../values/paged-string-edits.ts';
@@ -89,11 +90,13 @@ function writePart(call: Call, arg: number, at: number, before: number, event: K
 }
 
 function writePartInPages(call: Call, part: ByteSpan, at: number, length: number, event: KeyEvent): void {
-  editInPages(call, length, function* (value) {
-    yield* writeInSteps(value, at, part);
-    notifyKeyspaceEvent(call, event, 1);
-    call.reply.integer(length);
-  });
+  editInPages(call, length, (value) => writeAndReply(call, writeInSteps(value, at, part), length, event));
+}
+
+function* writeAndReply(call: Call, write: TimeSlicedSteps, length: number, event: KeyEvent): TimeSlicedSteps {
+  yield* write;
+  notifyKeyspaceEvent(call, event, 1);
+  call.reply.integer(length);
 }
 
 /** Replies with the inclusive byte range in arguments 2 and 3. Negative offsets count from the end of the value. */

@@ -48,8 +48,9 @@ function persistLargeString(call: Call): void {
 }
 
 function moveWithExpiry(call: Call, length: number, expiresAtMs: number): void {
-  function* steps(): TimeSlicedSteps {
-    yield* moveIntoPages(call, length, expiresAtMs);
-  }
-  inWriteSet(call, () => runTimeSlicedSteps(call, steps()));
+  inWriteSet(call, () => runTimeSlicedSteps(call, moveWithoutResult(call, length, expiresAtMs)));
+}
+
+function* moveWithoutResult(call: Call, length: number, expiresAtMs: number): TimeSlicedSteps {
+  yield* moveIntoPages(call, length, expiresAtMs);
 }
