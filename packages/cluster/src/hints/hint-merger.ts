@@ -6,7 +6,8 @@
  * 3. A hint of a forwarded request has that request's id. The leader either executes the request or merges the hint,
  *    never both. Other hints stay out of the request log, because merging them again changes nothing.
  * 4. A hint that cannot be merged yet is ignored. Its holder sends it again.
- * 5. If a queued hint supersedes the next one, it is merged in its place (`hint-successors.ts`).
+ * 5. If a queued hint supersedes the next one, it is merged in its place (`hint-successors.ts`). The skipped hint needs
+ *    no entry in the request log, because a request becomes a hint only when no attempt of it can start any more.
  */
 import { byteRangeOfRecordChanges } from '../replication/changes.ts';
 import { requestsToReplicateWithEntry } from '../replication/leader/entry-requests.ts';

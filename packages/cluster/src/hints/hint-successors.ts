@@ -11,7 +11,8 @@ export type HintDecoder = Pick<ReplicaStore, 'keyOfHint' | 'versionsOfHint'>;
 export interface QueuedHint {
   readonly id: string;
   readonly hint: Hint;
-  readonly key: string;
+  /** Undefined unless the hint is linked. */
+  key: string | undefined;
   /** Decoded only if the key has another hint. */
   versions: HintedVersions | undefined;
   /** A hint that supersedes this one, or another holder's copy of it. It may have left the queue. */
@@ -20,6 +21,9 @@ export interface QueuedHint {
 
 /** Bounds the comparisons for a hint. One that is no longer compared is merged on its own. */
 const MAX_CONCURRENT_HINTS = 64;
+
+/** Larger hints are not linked, because decoding them would prolong a turn that has no time left. */
+const MAX_LINKED_BYTES = 4096;
 
 export class HintSuccessors {
   readonly #decoder: HintDecoder;
@@ -32,6 +36,8 @@ export class HintSuccessors {
 
   /** Links a hint with the other queued hints of its key. */
   link(added: QueuedHint): void {
+    if (added.hint.changes.length > MAX_LINKED_BYTES) return;
+    added.key = this.#decoder.keyOfHint(added.hint);
     const others = this.#newest.get(added.key) ?? [];
     added.successor = others.find((other) => other.id === added.id || this.#supersedes(other, added));
     if (added.successor !== undefined) return;
@@ -42,11 +48,18 @@ export class HintSuccessors {
 
   /** Forgets a hint that leaves the queue, and returns the newest hint that includes it, which may be itself. */
   take(taken: QueuedHint): Hint {
+    if (taken.key === undefined) return taken.hint;
     const others = this.#newest.get(taken.key)?.filter((other) => other !== taken) ?? [];
     if (others.length === 0) this.#newest.delete(taken.key);
     else this.#newest.set(taken.key, others);
     let newest = taken;
     while (newest.successor !== undefined) newest = newest.successor;
+    // Shorten the chain for the hints that follow.
+    for (let passed = taken; passed !== newest;) {
+      const next = passed.successor as QueuedHint;
+      passed.successor = newest;
+      passed = next;
+    }
     return newest.hint;
   }
 

@@ -28,11 +28,9 @@ interface Lane {
 export class MergeQueue {
   readonly #lanes = new Map<string, Lane>();
   readonly #outcomes = new Map<string, MergeOutcome>();
-  readonly #decoder: HintDecoder;
   readonly #successors: HintSuccessors;
 
   constructor(decoder: HintDecoder) {
-    this.#decoder = decoder;
     this.#successors = new HintSuccessors(decoder);
   }
 
@@ -45,7 +43,7 @@ export class MergeQueue {
     const lane = this.#lanes.get(name) ?? { holder, hints: new Map(), retries: new Map() };
     const id = requestIdText(hint.id);
     if (lane.hints.has(id) || lane.retries.has(id)) return;
-    const queued = { id, hint, key: this.#decoder.keyOfHint(hint), versions: undefined, successor: undefined };
+    const queued = { id, hint, key: undefined, versions: undefined, successor: undefined };
     const isRetry = this.#outcomes.get(id) === 'skipped';
     (isRetry ? lane.retries : lane.hints).set(id, queued);
     // A retry stands alone, because its successor may be what has to wait.
