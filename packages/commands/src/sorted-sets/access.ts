@@ -31,7 +31,7 @@ export function* storeSortedSet(
   call: Call,
   arg: number,
   event: KeyEvent,
-  fill: (result: SortedSet) => TimeSlicedSteps,
+  fill: (result: SortedSet) => TimeSlicedSteps<unknown>,
 ): TimeSlicedSteps {
   openCollectionOfAnyType(call, arg);
   const existed = call.view.live;

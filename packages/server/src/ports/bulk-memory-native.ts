@@ -7,5 +7,5 @@ export function useNativeBulkMemory(): void {
 
 /** `Buffer.copy` is as slow for shared memory as a typed array's `set`, but `Buffer.fill` is not. */
 function copyByFilling(from: Uint8Array, into: Uint8Array): void {
-  (Buffer.prototype as Buffer).fill.call(into, from);
+  Buffer.from(into.buffer, into.byteOffset, into.length).fill(from);
 }
