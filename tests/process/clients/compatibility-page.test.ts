@@ -19,6 +19,7 @@ function versionOf({ library, environment }: TestedProgram): string {
     root: ['../../../package-lock.json', locked],
     node: ['node/package-lock.json', locked],
     python: ['python/requirements.txt', `\n${library}==`],
+    'python-search': ['python-search/requirements.txt', `\n${library}==`],
     go: ['go/go.mod', `${library} v`],
     java: ['java/pom.xml', `${library}</artifactId><version>`],
   } as const;

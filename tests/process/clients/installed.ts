@@ -9,12 +9,15 @@ import { PYTHON } from '@torc/testkit/python-environment';
 
 const LIMIT_MS = 600_000;
 const MAVEN = { needs: 'Java 25, Maven 3.10 and Maven Central', steps: ['mvn --quiet --batch-mode'] } as const;
+const PIP_INSTALL = 'venv/bin/python -m pip install --quiet --no-compile -r requirements.txt';
 
 const LANGUAGES = {
   node: { needs: 'npm and its registry', steps: ['npm ci --prefix . --ignore-scripts --no-audit --no-fund'] },
-  python: {
+  python: { needs: `${PYTHON} and PyPI`, steps: [`${PYTHON} -m venv venv`, PIP_INSTALL] },
+  // langchain-redis declares Python 3.13 as its newest.
+  'python-search': {
     needs: `${PYTHON} and PyPI`,
-    steps: [`${PYTHON} -m venv venv`, 'venv/bin/python -m pip install --quiet -r requirements.txt'],
+    steps: [`${PYTHON} -m venv venv`, `${PIP_INSTALL} --no-deps --ignore-requires-python`],
   },
   go: { needs: 'Go 1.27 and its module proxy', steps: ['go build -buildvcs=false -o programs .'] },
   java: MAVEN,

@@ -8,7 +8,7 @@ export interface TestedProgram {
   /** The package, as the manifest of its environment spells it. */
   readonly library: string;
   /** The folder whose manifest pins the version; `root` is the repository, and `system` the machine's own package. */
-  readonly environment: 'node' | 'python' | 'go' | 'java' | 'root' | 'system';
+  readonly environment: 'node' | 'python' | 'python-search' | 'go' | 'java' | 'root' | 'system';
   /** The features that the test uses. */
   readonly covers: string;
   /** A program in the environment's folder, which is given the ports of a ring and prints `done`. */
@@ -41,6 +41,7 @@ const CACHING = {
 } as const;
 const RESTARTS = { covers: 'Sentinel, while nodes restart and are killed', test: 'clients/restarts.ts' } as const;
 const CACHING_IN_RESTARTS = { ...RESTARTS, covers: 'client-side caching, while other nodes restart' } as const;
+const SEARCH = { environment: 'python-search', test: 'search/programs.nightly.test.ts' } as const;
 const FRAMEWORK = { test: 'clients/frameworks.ts' } as const;
 
 const REDIS_CLI = { name: 'redis-cli', library: 'redis-cli', environment: 'system' } as const;
@@ -203,4 +204,19 @@ export const TESTED_PROGRAMS: readonly TestedProgram[] = [
     covers: 'the classic and the sharded adapter, with two servers on different nodes, while nodes are killed',
     test: 'clients/socket-io.extended.test.ts',
   },
+  {
+    ...SEARCH,
+    name: 'LangGraph',
+    library: 'langgraph-checkpoint-redis',
+    covers: 'checkpointer and store, while a leader is killed',
+  },
+  {
+    ...SEARCH,
+    name: 'LangChain',
+    library: 'langchain-redis',
+    covers: 'caches, vector store; history, which needs `?protocol=2` once its index exists',
+  },
+  { ...SEARCH, name: 'RedisVL', library: 'redisvl', covers: 'queries' },
+  { ...SEARCH, name: 'Redis OM for Python', library: 'redis-om', covers: 'queries' },
+  { ...SEARCH, name: 'Redis OM for Node', library: 'redis-om', environment: 'node', covers: 'queries' },
 ];
