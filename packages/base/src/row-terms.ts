@@ -1,6 +1,7 @@
 /**
  * The grammar of a search index's rows, as far as it is needed to list a row's *terms*
- * (`docs/internals/formats/index-rows.md`). The package `search` writes rows, and the storage engine lists them by term.
+ * (`docs/internals/formats/index-rows.md`). The package `search` writes rows, and the storage engine lists them by
+ * term.
  *
  * A term is a byte string of a field's number, the kind of an entry, and the entry's bytes up to a limit.
  */

@@ -1,5 +1,6 @@
 /**
- * Lists the keys under an index's prefixes, for `FT.DROPINDEX DD`, which must also work during a build. A key that exists throughout is listed exactly once, and no key twice.
+ * Lists the keys under an index's prefixes, for `FT.DROPINDEX DD`, which must also work during a build. A key that
+ * exists throughout is listed exactly once, and no key twice.
  *
  * The listing goes in name order, and starts the database's key index. If a node lacks that index, a scan of the whole
  * database finds the names that are still to come.

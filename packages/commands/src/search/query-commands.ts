@@ -1,4 +1,7 @@
-/** FT.SEARCH and FT.AGGREGATE. The client's node merges the results from the nodes with the rows (`docs/internals/search.md`). */
+/**
+ * FT.SEARCH and FT.AGGREGATE. The client's node merges the results from the nodes with the rows
+ * (`docs/internals/search.md`).
+ */
 import { latin1Bytes } from '@torc/base/bytes';
 import type { Steps } from '@torc/json/steps';
 import { noSuchIndex } from '@torc/search/errors';

@@ -1,6 +1,6 @@
 /**
- * TORC.DOCUMENTS, with which a search reads the hashes, JSON documents or strings that it returns. It counts neither as a hit nor as an
- * access for eviction. Its reply is one string, which ends early once it is large:
+ * TORC.DOCUMENTS, with which a search reads the hashes, JSON documents or strings that it returns. It counts neither as
+ * a hit nor as an access for eviction. Its reply is one string, which ends early once it is large:
  *
  *     reply   = (0x00 | 0x01 content)*     one for each of the first keys; 0x00 if it is no such document
  *     content = size:varint (bytes | (text text)*)   a hash has names and values

@@ -1,7 +1,8 @@
 /**
  * The background work on the indexes of one database in one partition, during one term of its leader
  * (`docs/internals/search.md#builds`). Each step follows from the build records, so another leader can take over. In
- * order of priority, it edits the records to list the defined indexes, frees garbage, builds, and completes pending rows.
+ * order of priority, it edits the records to list the defined indexes, frees garbage, builds, and completes pending
+ * rows.
  *
  * 1. The keys of a slot group are listed only after its record lists the index, so later writes bring their own rows.
  * 2. A document is read in the synchronous step that writes its row, or is then checked to be unchanged.
@@ -214,7 +215,12 @@ export class PartitionBuilder {
     return writes;
   }
 
-  async #listKeys(run: Run, bucket: number, maxCount: number, isWanted: (cursor: StoredEntry) => boolean): Promise<Listing> {
+  async #listKeys(
+    run: Run,
+    bucket: number,
+    maxCount: number,
+    isWanted: (cursor: StoredEntry) => boolean,
+  ): Promise<Listing> {
     const { engine } = this.#parts.deps;
     const [from, to] = [run.first * POSITIONS_PER_SLOT_GROUP, (run.last + 1) * POSITIONS_PER_SLOT_GROUP - 1];
     const resume = this.#resume;

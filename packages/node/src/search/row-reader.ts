@@ -9,7 +9,14 @@ import { type Plan } from '@torc/search/query/plan';
 import { estimateRangeBytes } from '@torc/storage/compaction/range-size';
 import { CURSOR_AT_END, CURSOR_NEEDS_DISK_READ } from '@torc/storage/cursor';
 import type { Engine } from '@torc/storage/engine';
-import { compareKeys, EngineKey, KEY_PREFIX_BYTES, keyRangeOfBucket, keyRangeOfRingPositions, rowBucketOf } from '@torc/storage/key';
+import {
+  compareKeys,
+  EngineKey,
+  KEY_PREFIX_BYTES,
+  keyRangeOfBucket,
+  keyRangeOfRingPositions,
+  rowBucketOf,
+} from '@torc/storage/key';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import type { Snapshot } from '@torc/storage/read/snapshot';
 import { type StoredEntry, type TermSegment } from '@torc/storage/term-index/postings';
@@ -50,13 +57,17 @@ export class RowReader {
     this.#positions = positions;
     this.#work = work;
     this.#snapshot = engine.snapshots.takeUncommitted();
-    this.#lists = engine.parts.termIndex.open(this.#snapshot, {
-      bucket: rowBucketOf(index.db),
-      indexPrefix: index.prefix,
-      blocks: engine.parts.blocks,
-      provide: (cursor) => engine.provide(cursor),
-      pause: () => work.pause(),
-    }, engine.parts.blocks.keysOnly);
+    this.#lists = engine.parts.termIndex.open(
+      this.#snapshot,
+      {
+        bucket: rowBucketOf(index.db),
+        indexPrefix: index.prefix,
+        blocks: engine.parts.blocks,
+        provide: (cursor) => engine.provide(cursor),
+        pause: () => work.pause(),
+      },
+      engine.parts.blocks.keysOnly,
+    );
   }
 
   /** Brings the lists of the memtables up to date, for all indexes of the database. */
@@ -74,11 +85,16 @@ export class RowReader {
     const isWanted = (address: number): boolean => isAmong(this.#positions, address / ADDRESSES_PER_POSITION);
     const candidates =
       plan && (await this.#fromLists((segments) => candidatesOf(plan, segments, isWanted, this.#work)));
-    const maxCount = Math.max(MAX_SPARSE_CANDIDATES, SCANNED_SHARE * this.#engine.valueCount(rowBucketOf(this.#index.db)));
+    const maxCount = Math.max(
+      MAX_SPARSE_CANDIDATES,
+      SCANNED_SHARE * this.#engine.valueCount(rowBucketOf(this.#index.db)),
+    );
     const scans = candidates === undefined || candidates.count > maxCount;
     this.#engine.parts.probe.reached(scans ? 'search: rows scanned' : 'search: lists read');
     if (scans) return this.#scan(visit);
-    return candidates.count > MAX_SPARSE_CANDIDATES ? this.#seekEach(candidates, visit) : this.#lookUpEach(candidates, visit);
+    return candidates.count > MAX_SPARSE_CANDIDATES
+      ? this.#seekEach(candidates, visit)
+      : this.#lookUpEach(candidates, visit);
   }
 
   async hasLists(): Promise<boolean> {

@@ -4,7 +4,8 @@
  * 1. Rows are written before their documents' log batch, and on a ring in the same entry. They therefore commit
  *    together with their documents, or not at all.
  * 2. Writing never refuses, restarts or syncs, because the documents have already been changed. A row that cannot be
- *    derived at once is stored as a pending row. If not even those fit into the entry, their slot groups are built again.
+ *    derived at once is stored as a pending row. If not even those fit into the entry, their slot groups are built
+ *    again.
  */
 import { latin1Text } from '@torc/base/bytes';
 import { DamageError, DiskError, Refusal } from '@torc/base/errors';

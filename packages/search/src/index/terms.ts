@@ -1,4 +1,6 @@
-/** The values in terms (`@torc/base/row-terms`). Numbers and geohashes sort by value, so their ranges are term ranges. */
+/**
+ * The values in terms (`@torc/base/row-terms`). Numbers and geohashes sort by value, so their ranges are term ranges.
+ */
 import { latin1Text } from '@torc/base/bytes';
 import { geohashScoreOf, type Position } from '@torc/base/geo/geohash';
 

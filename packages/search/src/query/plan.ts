@@ -4,7 +4,15 @@
  * Invariant: every row that matches a clause is a candidate of its plan. A reader may therefore widen a plan, for
  * example by skipping the expensive children of an intersection.
  */
-import { INDEXED_ROWS, MAX_TERM_BYTES, PENDING_ROWS, TERM_PREFIX_BYTES, termOf, termOfExpiry, UNSTORABLE_ROWS } from '@torc/base/row-terms';
+import {
+  INDEXED_ROWS,
+  MAX_TERM_BYTES,
+  PENDING_ROWS,
+  TERM_PREFIX_BYTES,
+  termOf,
+  termOfExpiry,
+  UNSTORABLE_ROWS,
+} from '@torc/base/row-terms';
 import { afterPrefix } from '../index/terms.ts';
 import type { Clause, Leaf } from './tree.ts';
 

@@ -127,9 +127,15 @@ export class TermIndex {
       *segments() {
         if (handles.length < tables.length) return undefined;
         for (const [at, { table, placed }] of tables.entries())
-          add(segmentsOfFile((handles[at] as NameFileHandle).file, read), () => new TableCursor(table, rowBlocks, placed.holes));
+          add(
+            segmentsOfFile((handles[at] as NameFileHandle).file, read),
+            () => new TableCursor(table, rowBlocks, placed.holes),
+          );
         for (const { memtable } of memtables)
-          add(yield* listsOf(memtable).segmentsOf(indexPrefix, () => read.pause()), () => new MemtableCursor(memtable, -1, true));
+          add(
+            yield* listsOf(memtable).segmentsOf(indexPrefix, () => read.pause()),
+            () => new MemtableCursor(memtable, -1, true),
+          );
         if (hasGrown()) onDigested();
         return [...cursors.keys()];
       },
