@@ -17,6 +17,8 @@ import {
   databaseOfBucket,
   type EngineKey,
   FIRST_COLLECTION_PAGE_BUCKET,
+  FIRST_FEED_BUCKET,
+  FIRST_RESERVED_BUCKET_NUMBER,
   FIRST_ROW_BUCKET,
   isFeedBucket,
   isFlushMarkBucket,
@@ -107,7 +109,8 @@ export class PointWriter {
    */
   overwrite(key: EngineKey, from: DataView, end: number): boolean {
     this.#log.requireRunning();
-    if (this.#parts.dropping.any || (key.bucket >= FIRST_ROW_BUCKET && isObserved(key.bucket))) return false;
+    // Rows and flush marks are tracked by `publish`.
+    if (this.#parts.dropping.any || (key.bucket >= FIRST_ROW_BUCKET && key.bucket < FIRST_FEED_BUCKET)) return false;
     if (!this.memtable.overwrite(key, from, end, this.#log.openBatch)) return false;
     if (this.#log.open.hasReplaceable) this.#log.open.forget();
     if (from.getUint8(key.end) === COLLECTION_RECORD_FORMAT_VERSION) this.#format.allowRecord(from, key.end);
@@ -129,7 +132,8 @@ export class PointWriter {
     const batch = this.#log.openBatch;
     const words = memtable.wordsOf(ref);
     if (words.getUint8(recordAt) === COLLECTION_RECORD_FORMAT_VERSION) this.#format.allowRecord(words, recordAt);
-    if (key.bucket >= FIRST_ROW_BUCKET) this.#noteInternalRecord(ref, key, view);
+    if (key.bucket >= FIRST_ROW_BUCKET && key.bucket < FIRST_RESERVED_BUCKET_NUMBER)
+      this.#noteInternalRecord(ref, key, view);
     const concernsFlush = this.#flushMarks.any || isFlushMarkBucket(key.bucket);
     const stored = concernsFlush ? this.#noteForFlush(ref, key, view, change) : change;
     if (end - recordAt >= MIN_REPLACED_BYTES) this.#logLarge(ref, view, stored, concernsFlush);
@@ -239,9 +243,4 @@ export class PointWriter {
     this.liveBytes?.patched(memtable, patched, patch.sizeBytes);
     return true;
   }
-}
-
-/** Whether each write to the bucket must pass `PointWriter.publish`. */
-function isObserved(bucket: number): boolean {
-  return isRowBucket(bucket) || isFlushMarkBucket(bucket);
 }

@@ -5,7 +5,7 @@
 import { compareBytes, latin1Text } from '@torc/base/bytes';
 import { type EagerSteps, runEagerly } from '@torc/base/eager';
 import { winningSiblingIsTombstone } from '@torc/base/record/encoded-record';
-import { type Plan } from '@torc/search/query/plan';
+import type { Plan } from '@torc/search/query/plan';
 import { estimateRangeBytes } from '@torc/storage/compaction/range-size';
 import { CURSOR_AT_END, CURSOR_NEEDS_DISK_READ } from '@torc/storage/cursor';
 import type { Engine } from '@torc/storage/engine';
@@ -19,7 +19,7 @@ import {
 } from '@torc/storage/key';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import type { Snapshot } from '@torc/storage/read/snapshot';
-import { type StoredEntry, type TermSegment } from '@torc/storage/term-index/postings';
+import type { StoredEntry, TermSegment } from '@torc/storage/term-index/postings';
 import { ADDRESSES_PER_POSITION, ROW_NAME_AT, writeAddress } from '@torc/storage/term-index/row-key';
 import type { OpenTermLists } from '@torc/storage/term-index/term-index';
 import type { RingPositionRange } from '@torc/wire/peer/listing-messages';
