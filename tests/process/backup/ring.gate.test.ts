@@ -12,6 +12,7 @@ import { BackupCreator } from '@torc/cli/backup/create';
 import { DirectoryTarget } from '@torc/cli/backup/directory-target';
 import { NodeConnections } from '@torc/cli/backup/node-connections';
 import { BackupRestorer } from '@torc/cli/backup/restore';
+import { stateOfBackup } from '@torc/cli/backup/stored-state';
 import {
   assertSameContents,
   readAllKeys,
@@ -124,11 +125,11 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     const link = new (class extends NodeConnections {
       override async ask(words: Parameters<NodeConnections['ask']>[0]): ReturnType<NodeConnections['ask']> {
         const reply = await super.ask(words);
-        if (words[1] === 'RESTORE' && words[2] === '1' && reply !== 0 && (unfinished += 1) === 5) await victim.kill();
+        if (words[1] === 'RESTORE' && words[2] === '1' && (reply as number[])[0] !== 0 && (unfinished += 1) === 5) await victim.kill();
         return reply;
       }
     })({ host: '127.0.0.1', port: entry, credentials: {} });
-    await new BackupRestorer(link, archive, await archive.choose(undefined), options)
+    await new BackupRestorer(link, stateOfBackup(archive, await archive.choose(undefined)), options)
       .write(() => {})
       .finally(() => link.close());
     assert.equal(victim.isRunning, false);

@@ -66,7 +66,7 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
   test('restores every type, users and functions', async () => {
     assert.match(
       await torc('restore store', target),
-      new RegExp(`: ${original.size.toLocaleString('en-US')} keys$`, 'm'),
+      new RegExp(`: wrote ${original.size.toLocaleString('en-US')} keys$`, 'm'),
     );
     assertSameContents(await readAllKeys(target), original);
     const databases = ((await sendCommands(target, ['TORC.DB', 'LIST']))[0] as Buffer).toString();
@@ -87,10 +87,50 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     await sendCommands(target, ['ACL', 'SETUSER', 'app', 'resetpass', '>new']);
     const changed = await readAllKeys(target);
     assert.match(await torc('restore store', target, 1), /has keys in database 0, 1, so nothing was restored/);
-    assert.match(await torc('restore store --resume', target), /kept the target's own users: app/);
+    const others = (original.size - 2).toLocaleString('en-US');
+    assert.match(await torc('restore store --resume --dry-run', target), RegExp(`write 2 keys, keep ${others} existing`));
+    assertSameContents(await readAllKeys(target), changed);
+    assert.match(
+      await torc('restore store --resume', target),
+      RegExp(`wrote 2 keys, kept ${others} existing keys\nkept the target's own users: app`),
+    );
     assertSameContents(await readAllKeys(target), new Map([...original, ...changed]));
     await torc('restore store --replace', target);
     assertSameContents(await readAllKeys(target), new Map([...changed, ...original]));
+  });
+
+  test('a restore into a store with keys adds a deleted user only with --users', async () => {
+    const users = async (): Promise<string> => replyToText((await sendCommands(target, ['ACL', 'USERS']))[0]);
+    await sendCommands(target, ['ACL', 'DELUSER', 'app']);
+    assert.match(await torc('restore store --resume', target), /added only with --users: app/);
+    assert.match(await torc('restore store --resume --users --dry-run', target), /would add the users: app/);
+    assert.doesNotMatch(await users(), /app/);
+    await torc('restore store --resume --users', target);
+    assert.match(await users(), /app/);
+  });
+
+  test('--prefix restores only its keys, with their pages', async () => {
+    await sendCommands(target, ['FLUSHALL']);
+    const wanted = new Map([...original].filter(([key]) => /^\d h/.test(key)));
+    assert.match(await torc('restore store --prefix h', target), RegExp(`: wrote ${wanted.size} keys$`, 'm'));
+    assertSameContents(await readAllKeys(target), wanted);
+  });
+
+  test('an encrypted backup needs its key, and a new first key makes the next backup full', async () => {
+    const [old, next] = ['1', '2'].map((digit) => `${digit.repeat(64)}\n`);
+    for (const [name, text] of Object.entries({ old, next, both: `${next}${old}` }))
+      writeFileSync(join(place.folder, name), text ?? '');
+    const baseOf = async (key: string): Promise<unknown> =>
+      (JSON.parse(await torc(`create secret --json --key-file ${key}`, source)) as { base: unknown }).base;
+    assert.equal(await baseOf('old'), null);
+    assert.notEqual(await baseOf('old'), null);
+    assert.equal((await place.sh('grep -r -e bulk: -e "user app" secret')).code, 1);
+    assert.match(await torc('create secret', source, 1), /is encrypted: name its key/);
+    assert.match(await torc('create secret --key-file next', source, 1), /a key that --key-file lacks/);
+    assert.equal(await baseOf('both'), null);
+    await sendCommands(target, ['FLUSHALL']);
+    await torc('restore secret --key-file next', target);
+    assertSameContents(await readAllKeys(target), original);
   });
 
   test('an incremental backup records changes and deletes, even after compaction drops the tombstones', async () => {

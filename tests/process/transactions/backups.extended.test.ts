@@ -14,6 +14,7 @@ import { DirectoryTarget } from '@torc/cli/backup/directory-target';
 import { TransientBackupError } from '@torc/cli/backup/backup-error';
 import { NodeConnections, type Words } from '@torc/cli/backup/node-connections';
 import { BackupRestorer } from '@torc/cli/backup/restore';
+import { stateOfBackup } from '@torc/cli/backup/stored-state';
 import { sumBy } from '@torc/cli/sum-by';
 import { arrayOf, sendCommands } from '@torc/testkit/clients/store-contents';
 
@@ -85,7 +86,7 @@ describe('torc backup during commands across slots', { timeout: 300_000 }, () =>
     await sendCommands(target, ['FLUSHALL']);
     const link = new NodeConnections({ host: '127.0.0.1', port: target, credentials: {} });
     const options = { databases: [0, 1], existing: 'refuse', keepsLayouts: false } as const;
-    await new BackupRestorer(link, archive, await archive.choose(undefined), options)
+    await new BackupRestorer(link, stateOfBackup(archive, await archive.choose(undefined)), options)
       .write(() => {})
       .finally(() => link.close());
     const totalOf = async (db: string): Promise<number> => {

@@ -12,8 +12,9 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { type CompressedBlock, totalUncompressedBytes, unpackBlocks } from '@torc/server/backup/block';
 import { sumBy } from '../sum-by.ts';
 import { BackupError, DamagedBackup } from './backup-error.ts';
+import { isEncrypted } from './encrypted-target.ts';
 import { type Manifest, type BackupPart, parseManifest, sha256Of } from './manifest.ts';
-import type { BackupTargetFileInfo, BackupTarget } from './target.ts';
+import { type BackupTargetFileInfo, type BackupTarget, pathIn } from './target.ts';
 
 export const MANIFEST_FILE = 'manifest';
 export const BACKUP_RUNNING_MARKER_FILE = 'running';
@@ -116,12 +117,13 @@ export class BackupArchive {
   }
 
   pathOf(name: string): string {
-    return `${this.target.location.replace(/\/+$/, '')}/${name}`;
+    return pathIn(this.target, name);
   }
 
   async #get(name: string): Promise<Uint8Array> {
     const bytes = await this.target.get(name);
     if (bytes === undefined) throw new DamagedBackup(`${this.pathOf(name)} is missing`);
+    if (isEncrypted(bytes)) throw new BackupError(`${this.pathOf(name)} is encrypted: name its key with --key-file`);
     return bytes;
   }
 }

@@ -89,7 +89,8 @@ export class BackupCreator {
     const [users, libraries] = await retryOnTransientBackupError(() =>
       Promise.all([readUsers(link), readFunctionLibraries(link)]),
     );
-    const base = isFull ? undefined : newest;
+    // A backup needs only one key, so that an old key can be discarded with the backups that were made with it.
+    const base = isFull || newest?.keyId !== archive.target.keyId ? undefined : newest;
     this.#copy = new StoreToBackupCopier(
       { link, archive, folder, verifies, note },
       plan,
@@ -106,6 +107,7 @@ export class BackupCreator {
       startedMs,
       finishedMs: Date.now(),
       release: packageVersion(),
+      keyId: archive.target.keyId,
     };
     return { ...head, clusterId, ...owner, databases, users, libraries, hints, unreachable, shares };
   }

@@ -41,6 +41,8 @@ export interface Manifest {
   readonly startedMs: number;
   readonly finishedMs: number;
   readonly release: string;
+  /** The key that encrypts all files of the backup, if any does. */
+  readonly keyId?: string | undefined;
   readonly clusterId: string | null;
   /** See `store-id.ts`. */
   readonly storeId: number;

@@ -3,7 +3,6 @@
  * Writing a key twice is harmless, so after an interruption it continues after the last key that was acknowledged.
  */
 import { ByteWriter } from '@torc/base/byte-writer';
-import { ringPositionOf } from '@torc/base/position';
 import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
 import {
   encodeSiblings,
@@ -15,51 +14,48 @@ import {
   writeEntry,
 } from '@torc/server/backup/entry';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
+import type { RestoreMode } from '@torc/server/backup/entry-writer';
 import { quoteBytes } from '@torc/server/bytes-text';
 import { retry, RETRY_POLICIES } from '../retry.ts';
-import type { BackupArchive } from './archive.ts';
 import { FullBudget } from './backup-error.ts';
-import { IncrementalLayerReader, type EncodedBackupEntry } from './layer.ts';
-import type { BackedUpPartition } from './manifest.ts';
+import type { EncodedBackupEntry } from './layer.ts';
+import { BATCH_BYTES, BATCH_ENTRIES, type Place, placeFinderOf } from './live-keys.ts';
 import { type NodeConnections, retryOnTransientBackupError, type Words } from './node-connections.ts';
+import { type EntryReader, hasExpired, isSelected, type KeySelection, type StoredShare } from './stored-state.ts';
 
-/** A node runs a batch without serving other clients, so batches are small. */
-const BATCH_BYTES: number = 256 * 1024;
-const BATCH_ENTRIES = 1024;
 const ARGUMENT_BYTES: number = 512 * 1024;
 
-export interface RestoreJob {
+/** `kept` means that the target's own value stays, and `expired` that the stored one is past its time. */
+export type KeyOutcome = 'written' | 'kept' | 'expired';
+
+export interface RestoreJob extends KeySelection {
   readonly link: NodeConnections;
-  readonly archive: BackupArchive;
-  readonly databases: readonly number[];
-  readonly keepsExisting: boolean;
+  readonly mode: RestoreMode;
   /** Collects descriptions of the data that was left out. */
   readonly problems: Set<string>;
   /** Receives the sizes of the entries that have been dealt with. After an interruption it may be negative. */
   onDone(sizeBytes: number): void;
-}
-
-/** The partition of the target to which a batch goes. */
-interface Place {
-  readonly db: number;
-  readonly first: number;
+  /** Receives the last entry of each key once the target has acknowledged it. The mode `keep` never reports `kept`. */
+  onKey(entry: EncodedBackupEntry, outcome: KeyOutcome): void;
 }
 
 export class PartitionRestorer {
   readonly #job: RestoreJob;
-  readonly #share: BackedUpPartition;
+  readonly #share: Pick<StoredShare, 'open'>;
   /** The number of entries up to the end of the last acknowledged key. */
   #safeCount = 0;
   #reportedBytes = 0;
   #batch = new ByteWriter();
   #batchEntries = 0;
+  /** The last entry of each key in the batch. */
+  #batchKeys: EncodedBackupEntry[] = [];
   #place: Place = { db: 0, first: 0 };
   /** The entry that began the collection whose pages are being sent. */
   #owner: EncodedBackupEntry | undefined;
   /** A RESTORE request without pages. It keeps the node from discarding a partially restored collection. */
   #keepAliveRequest: Words | undefined;
 
-  constructor(job: RestoreJob, share: BackedUpPartition) {
+  constructor(job: RestoreJob, share: Pick<StoredShare, 'open'>) {
     this.#job = job;
     this.#share = share;
   }
@@ -70,29 +66,29 @@ export class PartitionRestorer {
     return retryOnTransientBackupError(attempt, () => this.#safeCount);
   }
 
-  async #send({ shares }: BackupPlan): Promise<void> {
-    const { archive, databases } = this.#job;
-    const widths = new Map(shares.flatMap((one) => one.databases.map((db) => [db, one.last - one.first + 1])));
-    const reader = new IncrementalLayerReader(archive, this.#share.layers);
-    let [count, wholeCount, readBytes] = [0, this.#safeCount, 0];
+  async #send(plan: BackupPlan): Promise<void> {
+    const placeOf = placeFinderOf(plan);
+    const reader = this.#share.open();
+    let [count, wholeCount, readBytes, isWanted] = [0, this.#safeCount, 0, false];
     const flush = async (): Promise<void> => {
       await this.#flush();
       this.#safeCount = wholeCount;
       this.#report(readBytes);
     };
-    [this.#batch, this.#batchEntries, this.#owner] = [new ByteWriter(), 0, undefined];
-    this.#keepAliveRequest = undefined;
+    this.#clearBatch();
+    this.#owner = undefined;
     for (let entries = await this.#take(reader); entries.length > 0; entries = await this.#take(reader)) {
       for (const entry of entries) {
         count += 1;
         readBytes += entry.bytes.length;
-        const isSkipped = count <= this.#safeCount || !databases.includes(entry.db);
+        if (entry.kind !== COLLECTION_PAGE_VALUE_TYPE) isWanted = isSelected(this.#job, entry);
+        const isSkipped = count <= this.#safeCount || !isWanted;
         // Skipping may take minutes, so first send the pending batch, which completes the partially restored
         // collection.
         if (isSkipped && this.#keepAliveRequest !== undefined) await flush();
         if (isSkipped) continue;
         const place =
-          entry.kind === COLLECTION_PAGE_VALUE_TYPE ? this.#place : placeOf(entry, widths.get(entry.db) ?? 1);
+          entry.kind === COLLECTION_PAGE_VALUE_TYPE ? this.#place : placeOf(entry);
         const isFull = this.#batch.end >= BATCH_BYTES || this.#batchEntries >= BATCH_ENTRIES;
         if (isFull || place.db !== this.#place.db || place.first !== this.#place.first) await flush();
         this.#add(entry, place);
@@ -102,13 +98,14 @@ export class PartitionRestorer {
     await flush();
   }
 
-  #take(reader: IncrementalLayerReader): Promise<EncodedBackupEntry[]> {
+  #take(reader: EntryReader): Promise<EncodedBackupEntry[]> {
     const request = this.#keepAliveRequest;
     return request === undefined ? reader.take() : this.#job.link.keepAliveDuring(reader.take(), request);
   }
 
   #add(entry: EncodedBackupEntry, place: Place): void {
     this.#place = place;
+    if (isLastBackupEntryOfKey(entry.kind)) this.#batchKeys.push(entry);
     if (entry.kind === SIBLINGS_ENTRY_KIND) this.#addSiblings(entry);
     else {
       this.#batch.raw(entry.bytes);
@@ -132,11 +129,20 @@ export class PartitionRestorer {
     if (this.#batchEntries === 0) return;
     const request = this.#requestFor(this.#batch.written);
     const isFull = (error: unknown): boolean => error instanceof FullBudget;
-    const token = Number(await retry(RETRY_POLICIES.fullBudget, isFull, () => this.#job.link.ask(request)));
-    [this.#batch, this.#batchEntries, this.#keepAliveRequest] = [new ByteWriter(), 0, undefined];
+    const reply = await retry(RETRY_POLICIES.fullBudget, isFull, () => this.#job.link.ask(request));
+    const [token, keptKeys] = Array.isArray(reply) ? (reply as [number, number[]]) : [Number(reply), []];
+    const [kept, nowMs] = [new Set(keptKeys), Date.now()];
+    for (const [index, entry] of this.#batchKeys.entries())
+      this.#job.onKey(entry, kept.has(index) ? 'kept' : hasExpired(entry, nowMs) ? 'expired' : 'written');
+    this.#clearBatch();
     if (this.#owner === undefined) return;
     writeEntry(this.#batch, { ...this.#owner, number: token });
     this.#keepAliveRequest = this.#requestFor(this.#batch.written.slice());
+  }
+
+  #clearBatch(): void {
+    [this.#batch, this.#batchEntries, this.#batchKeys] = [new ByteWriter(), 0, []];
+    this.#keepAliveRequest = undefined;
   }
 
   #requestFor(written: Uint8Array): Words {
@@ -146,7 +152,7 @@ export class PartitionRestorer {
       String(this.#place.db),
       String(this.#place.first),
     ];
-    words.push(this.#job.keepsExisting ? 'KEEP' : 'REPLACE');
+    words.push(this.#job.mode.toUpperCase());
     for (let at = 0; at < written.length; at += ARGUMENT_BYTES) words.push(written.subarray(at, at + ARGUMENT_BYTES));
     return words;
   }
@@ -155,10 +161,4 @@ export class PartitionRestorer {
     this.#job.onDone(readBytes - this.#reportedBytes);
     this.#reportedBytes = readBytes;
   }
-}
-
-/** `width` is the number of ring positions in each partition of the entry's database. */
-function placeOf({ db, key }: EncodedBackupEntry, width: number): Place {
-  const position = ringPositionOf(key, 0, key.length);
-  return { db, first: position - (position % width) };
 }

@@ -1,61 +1,80 @@
 /** `torc backup restore`: checks the target, sets its layouts, and writes keys, settings and users. */
 import { setTimeout as sleep } from 'node:timers/promises';
+import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
+import { isLastBackupEntryOfKey } from '@torc/server/backup/entry';
 import type { DatabaseStatus } from '@torc/server/status';
 import { BudgetWatch } from '../budget/budget-watch.ts';
 import { LoadSize } from '../budget/load-size.ts';
 import { sendAdminCommandForJson } from '../membership-changes/ask-changes.ts';
-import { sumBy } from '../sum-by.ts';
 import { restoreFunctionLibraries, restoreUsers } from './users-and-libraries.ts';
-import type { BackupArchive } from './archive.ts';
 import { BackupError, FullBudget } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
-import { IncrementalLayerReader } from './layer.ts';
-import type { Manifest, BackedUpPartition } from './manifest.ts';
+import type { EncodedBackupEntry } from './layer.ts';
+import { readLastWrites, requireCurrentRelease } from './live-keys.ts';
 import { type NodeConnections, retryOnTransientBackupError } from './node-connections.ts';
-import { PartitionRestorer } from './partition-restorer.ts';
+import { type KeyOutcome, PartitionRestorer, type RestoreJob } from './partition-restorer.ts';
 import { restoreIndexes } from './restore-indexes.ts';
 import { restoreLevels } from './restore-levels.ts';
+import { hasExpired, isSelected, type KeySelection, type StoredShare, type StoredState } from './stored-state.ts';
 
 const SHARES_AT_ONCE = 8;
 /** Followers count their keys a moment after a flush, so a target with keys is checked again after this pause. */
 const RECOUNT_MS = 500;
 
 export interface RestoreOptions {
-  /** Undefined for a whole restore, which includes users and function libraries. */
+  /** Undefined for all. Only a restore of all keys includes users and function libraries. */
   readonly databases: readonly number[] | undefined;
+  /** Restores only the keys that begin with it, and no levels or indexes. */
+  readonly prefix?: Uint8Array | undefined;
   /** What happens if the target has keys. */
   readonly existing: 'refuse' | 'keep' | 'replace';
   readonly keepsLayouts: boolean;
+  /** Whether to add users even to a target that has keys, where they may have been deleted on purpose. */
+  readonly addsUsers?: boolean;
 }
 
+/** The field names are public. */
 export interface RestoreReport {
   readonly id: string;
-  /** The keys of the backup in the restored databases, including any that were kept or have expired. */
+  /** The selected keys of the backup: the sum of the next three. */
   readonly keys: number;
+  /** Null, like `keptKeys`, if a node of release 0.6 may have kept keys. */
+  readonly writtenKeys: number | null;
+  /** The keys that the target already had, and that were not changed. */
+  readonly keptKeys: number | null;
+  readonly expiredKeys: number;
   /** The parts of the target that differ from the backup, and were not changed. */
   readonly kept: { layouts: readonly number[] } & Record<'indexes' | 'libraries' | 'users', readonly string[]>;
+  readonly addedUsers: readonly string[];
+  /** The users that the target lacks, and that were not added because it has keys. */
+  readonly omittedUsers: readonly string[];
   /** The data that the target has evicted, or cannot hold. If there is any, the restore has failed. */
   readonly problems: readonly string[];
   readonly notes: readonly string[];
 }
 
+type KeyCounts = Record<KeyOutcome, number>;
+type UserReport = Pick<RestoreReport, 'addedUsers' | 'omittedUsers'>;
+
 export class BackupRestorer {
   /** The shares that have keys to restore. */
-  readonly shares: readonly BackedUpPartition[];
+  readonly shares: readonly StoredShare[];
   readonly #link: NodeConnections;
-  readonly #archive: BackupArchive;
-  readonly #manifest: Manifest;
+  readonly #state: StoredState;
   readonly #options: RestoreOptions;
-  readonly #databases: Manifest['databases'];
+  readonly #databases: StoredState['databases'];
+  readonly #selection: KeySelection;
+  readonly #isWhole: boolean;
 
-  constructor(link: NodeConnections, archive: BackupArchive, manifest: Manifest, options: RestoreOptions) {
+  constructor(link: NodeConnections, state: StoredState, options: RestoreOptions) {
     this.#link = link;
-    this.#archive = archive;
-    this.#manifest = manifest;
+    this.#state = state;
     this.#options = options;
-    this.#databases = manifest.databases.filter(({ db }) => options.databases?.includes(db) ?? true);
-    this.shares = manifest.shares.filter(({ keys }) => this.#databases.some(({ db }) => db in keys));
+    this.#databases = state.databases.filter(({ db }) => options.databases?.includes(db) ?? true);
+    this.#selection = { databases: this.#databases.map(({ db }) => db), prefix: options.prefix };
+    this.#isWhole = options.databases === undefined && options.prefix === undefined;
+    this.shares = state.shares.filter(({ keys }) => this.#databases.some(({ db }) => db in keys));
   }
 
   /** Rejects if the backup must not be restored into this target. It changes nothing. */
@@ -80,45 +99,87 @@ export class BackupRestorer {
     );
   }
 
+  /** Reports what `write` would do with keys and users, and changes nothing. */
+  async preview(onDone: (sizeBytes: number) => void): Promise<RestoreReport> {
+    const plan = await this.check();
+    const keepsExisting = this.#options.existing === 'keep';
+    if (keepsExisting) requireCurrentRelease(plan, '--dry-run with --resume');
+    const counts = { written: 0, kept: 0, expired: 0 };
+    await this.#readSelected(onDone, async (entries) => {
+      const keys = entries.filter(({ kind }) => isLastBackupEntryOfKey(kind));
+      const [writes, nowMs] = [keepsExisting ? await readLastWrites(this.#link, plan, keys) : [], Date.now()];
+      for (const [index, entry] of keys.entries())
+        counts[writes[index]?.exists === true ? 'kept' : hasExpired(entry, nowMs) ? 'expired' : 'written'] += 1;
+    });
+    const kept = { layouts: [], indexes: [], libraries: [], users: [] };
+    const users = await this.#restoreUsers(this.#addsUsers(plan), kept, true);
+    return { id: this.#state.id, ...countsReport(counts), kept, ...users, problems: [], notes: this.#partialNotes() };
+  }
+
   /** `onDone` receives the sizes of the entries that have been dealt with. */
   async write(onDone: (sizeBytes: number) => void): Promise<RestoreReport> {
-    const [link, { id, libraries, users }] = [this.#link, this.#manifest];
-    const { databases: chosen, existing } = this.#options;
-    const layouts = await this.#setLayouts(await this.check());
+    const [link, { id, option, timeMs }] = [this.#link, this.#state];
+    const before = await this.check();
+    const [layouts, addsUsers] = [await this.#setLayouts(before), this.#addsUsers(before)];
     const plan = await retryOnTransientBackupError(() => link.plan());
-    const databases = this.#databases.map(({ db }) => db);
     const filled = this.#databases.filter(({ keys }) => keys > 0).map(({ db }) => db);
     const [problems, notes] = [new Set<string>(), [...this.#shardedTargetNotes(plan), ...this.#partialNotes()]];
-    const replaces = existing === 'replace';
+    const replaces = this.#options.existing === 'replace';
     const budgets = await BudgetWatch.start({ ask: () => link.budgets(), note: (line) => notes.push(line), replaces });
     // The target's key counts are estimates, so even a target that seems empty keeps any key that it has.
-    const job = { link, archive: this.#archive, databases, keepsExisting: !replaces, problems, onDone };
+    const mode = replaces ? 'replace' : plan.hasRecoveryCommands === true ? 'add' : 'keep';
+    const counts = { written: 0, kept: 0, expired: 0 };
+    const onKey: RestoreJob['onKey'] = (_, outcome) => void (counts[outcome] += 1);
+    const job: RestoreJob = { link, ...this.#selection, mode, problems, onDone, onKey };
     const kept: RestoreReport['kept'] = { layouts, indexes: [], libraries: [], users: [] };
     try {
-      await this.#announce(plan, Math.floor(this.#manifest.startedMs));
+      await this.#announce(plan, timeMs);
       await inParallel(this.shares, SHARES_AT_ONCE, (share) => new PartitionRestorer(job, share).run(plan));
       // This precedes the users, whose passwords may lock this connection out.
       for (const problem of await budgets.finish(filled, () => this.#measure())) problems.add(problem);
-      notes.push(...(await retryOnTransientBackupError(() => restoreLevels(link, this.#databases, replaces))));
-      kept.indexes = await retryOnTransientBackupError(() => restoreIndexes(link, this.#databases, replaces));
-      if (chosen === undefined)
-        kept.libraries = await retryOnTransientBackupError(() => restoreFunctionLibraries(link, libraries, replaces));
+      if (this.#options.prefix === undefined) notes.push(...(await this.#restoreSettings(kept, replaces)));
       await this.#announce(await retryOnTransientBackupError(() => link.plan()), 0);
-      if (chosen === undefined) kept.users = await retryOnTransientBackupError(() => restoreUsers(link, users));
+      const users = await this.#restoreUsers(addsUsers, kept, false);
+      const unknown = mode === 'keep' && this.#options.existing === 'keep' && { writtenKeys: null, keptKeys: null };
+      return { id, ...countsReport(counts), ...unknown, kept, ...users, problems: [...problems], notes };
     } catch (error) {
       if (!(error instanceof BackupError)) throw error;
-      const again = `--id ${id} ${replaces ? '--replace' : '--resume'}`;
+      const again = `${option} ${replaces ? '--replace' : '--resume'}${addsUsers ? ' --users' : ''}`;
       const cause =
         error instanceof FullBudget ? await budgets.explainRejection(filled, await this.#measure()) : error.message;
       throw new BackupError(`${cause}\nThe restore is incomplete. To continue it, repeat it with ${again}`);
     }
-    return { id, keys: sumBy(this.#databases, ({ keys }) => keys), kept, problems: [...problems], notes };
+  }
+
+  /** Adds to `kept`, and returns warnings. */
+  async #restoreSettings(kept: RestoreReport['kept'], replaces: boolean): Promise<string[]> {
+    const [link, { libraries }] = [this.#link, this.#state];
+    const warnings = await retryOnTransientBackupError(() => restoreLevels(link, this.#databases, replaces));
+    kept.indexes = await retryOnTransientBackupError(() => restoreIndexes(link, this.#databases, replaces));
+    if (this.#isWhole)
+      kept.libraries = await retryOnTransientBackupError(() => restoreFunctionLibraries(link, libraries, replaces));
+    return warnings;
+  }
+
+  #addsUsers(plan: BackupPlan): boolean {
+    // `check` has found the databases empty if it refuses keys, and a whole restore covers all of them.
+    const isEmpty = this.#options.existing === 'refuse' || plan.databases.every(({ keys }) => keys === 0);
+    return this.#isWhole && (isEmpty || this.#options.addsUsers === true);
+  }
+
+  async #restoreUsers(adds: boolean, kept: RestoreReport['kept'], isDryRun: boolean): Promise<UserReport> {
+    if (!this.#isWhole) return { addedUsers: [], omittedUsers: [] };
+    const { absent, differing } = await retryOnTransientBackupError(() =>
+      restoreUsers(this.#link, this.#state.users, adds && !isDryRun),
+    );
+    kept.users = differing;
+    return adds ? { addedUsers: absent, omittedUsers: [] } : { addedUsers: [], omittedUsers: absent };
   }
 
   /** Keys of two backups would mix, and could hold half of a command. */
   #requireSameBackup(plan: BackupPlan): void {
     const { backupMs, databases = [] } = plan.unfinishedRestore ?? {};
-    if (backupMs === undefined || backupMs === Math.floor(this.#manifest.startedMs)) return;
+    if (backupMs === undefined || backupMs === this.#state.timeMs) return;
     if (!this.#occupied(plan).some((db) => databases.includes(db))) return;
     throw new BackupError(
       `the unfinished restore in the target is of the backup from ${new Date(backupMs).toISOString()}, so nothing was restored: choose that backup with --id, or flush the target`,
@@ -134,19 +195,36 @@ export class BackupRestorer {
   /** Reads the backup again, because its manifest lacks the size of each database. */
   async #measure(): Promise<LoadSize> {
     const size = new LoadSize();
-    const databases = new Set(this.#databases.map(({ db }) => db));
-    await inParallel(this.shares, SHARES_AT_ONCE, async ({ layers }) => {
-      const reader = new IncrementalLayerReader(this.#archive, layers);
-      for (let entries = await reader.take(); entries.length > 0; entries = await reader.take()) {
-        this.#link.throwIfCancelled();
-        for (const { db, key, value } of entries) if (databases.has(db)) size.addRecord(db, key.length + value.length);
-      }
-    });
+    await this.#readSelected(
+      () => {},
+      (entries) => {
+        for (const { db, key, value } of entries) size.addRecord(db, key.length + value.length);
+      },
+    );
     return size;
   }
 
+  async #readSelected(
+    onDone: (sizeBytes: number) => void,
+    onEntries: (entries: EncodedBackupEntry[]) => void | Promise<void>,
+  ): Promise<void> {
+    await inParallel(this.shares, SHARES_AT_ONCE, async (share) => {
+      const reader = share.open();
+      let isWanted = false;
+      for (let entries = await reader.take(); entries.length > 0; entries = await reader.take()) {
+        this.#link.throwIfCancelled();
+        const selected = entries.filter((entry) => {
+          onDone(entry.bytes.length);
+          if (entry.kind !== COLLECTION_PAGE_VALUE_TYPE) isWanted = isSelected(this.#selection, entry);
+          return isWanted;
+        });
+        await onEntries(selected);
+      }
+    });
+  }
+
   #partialNotes(): string[] {
-    const omitted = this.#manifest.databases.filter((one) => one.keys > 0 && !this.#databases.includes(one));
+    const omitted = this.#state.databases.filter((one) => one.keys > 0 && !this.#databases.includes(one));
     if (omitted.length === 0) return [];
     return [
       `database ${omitted.map(({ db }) => db).join()} was not restored, and neither was its part of any command that used several databases`,
@@ -197,4 +275,8 @@ export class BackupRestorer {
     }
     return differing.filter((one) => !changing.includes(one)).map(({ db }) => db);
   }
+}
+
+function countsReport({ written, kept, expired }: KeyCounts): Pick<RestoreReport, 'keys' | `${KeyOutcome}Keys`> {
+  return { keys: written + kept + expired, writtenKeys: written, keptKeys: kept, expiredKeys: expired };
 }

@@ -4,6 +4,7 @@ import { countWithNounText, renderTable, sizeCell } from '../table.ts';
 import type { BackupArchive } from './archive.ts';
 import { DamagedBackup } from './backup-error.ts';
 import { type Manifest, backupPartsOf } from './manifest.ts';
+import type { RestoreReport } from './restore.ts';
 import { storeIdText } from './store-id.ts';
 
 export interface BackupSummary
@@ -78,6 +79,32 @@ export function backupListText(listed: readonly ListedBackup[]): string {
     };
   });
   return renderTable(rows);
+}
+
+/** `name` is that of the restored state. */
+export function restoreReportText(name: string, report: RestoreReport, isDryRun: boolean): string {
+  const { keys, writtenKeys, keptKeys, expiredKeys, addedUsers, omittedUsers, problems } = report;
+  const [restored, wrote, kept, added, skipped] = isDryRun
+    ? ['would restore', 'write', 'keep', 'would add', 'skip']
+    : ['restored', 'wrote', 'kept', 'added', 'skipped'];
+  const counts = [
+    writtenKeys === null
+      ? `wrote or kept ${countWithNounText(keys - expiredKeys, 'key')}`
+      : `${wrote} ${countWithNounText(writtenKeys, 'key')}`,
+    ...(keptKeys ? [`${kept} ${countWithNounText(keptKeys, 'existing key')}`] : []),
+    ...(expiredKeys > 0 ? [`${skipped} ${countWithNounText(expiredKeys, 'expired key')}`] : []),
+  ];
+  const own = Object.entries(report.kept).filter(([, names]) => names.length > 0);
+  return [
+    problems.length === 0
+      ? `${restored} ${name}: ${counts.join(', ')}`
+      : `the restore of ${name} is incomplete; --resume adds the missing keys`,
+    ...own.map(([what, names]) => `${isDryRun ? 'would keep' : kept} the target's own ${what}: ${names.join(', ')}`),
+    ...(addedUsers.length > 0 ? [`${added} the users: ${addedUsers.join(', ')}`] : []),
+    ...(omittedUsers.length > 0
+      ? [`the target has keys, so these users are added only with --users: ${omittedUsers.join(', ')}`]
+      : []),
+  ].join('\n');
 }
 
 /** Describes the acknowledged writes that a backup may lack. */

@@ -10,6 +10,8 @@ export interface BackupTargetFileInfo {
 export interface BackupTarget {
   /** The target as the user named it. */
   readonly location: string;
+  /** The id of the key that encrypts new files, if any does. */
+  readonly keyId?: string;
   /** Whether the outcome of some write is unknown. Such a write may still take effect, even after a later deletion. */
   readonly hasUnansweredWrites?: boolean;
   /** Whether the target is versioned, so that deleted files still take space. Known only after a deletion. */
@@ -24,4 +26,9 @@ export interface BackupTarget {
   delete(name: string): Promise<void>;
   /** Limits current and future operations to a short grace period, after which they fail with `reason`. */
   hurry?(reason: string): void;
+}
+
+/** Names a file in messages. */
+export function pathIn({ location }: BackupTarget, name: string): string {
+  return `${location.replace(/\/+$/, '')}/${name}`;
 }

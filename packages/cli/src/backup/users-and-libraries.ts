@@ -40,28 +40,32 @@ export async function restoreFunctionLibraries(
   return kept;
 }
 
+export interface UserChanges {
+  /** The users that the target lacks. An unconfigured `default` counts as absent. */
+  readonly absent: readonly string[];
+  /** The users that exist with other rules. */
+  readonly differing: readonly string[];
+}
+
 /**
- * Creates the users that the target lacks, and returns the names of those that exist with other rules. These are never
- * changed, so a restore cannot bring back an old password, or remove the target's. An unconfigured `default` counts as
- * absent. It is set last, because the connection may lose its permissions with it.
+ * Compares the users with the target's, and creates the absent ones if `adds` is set. Existing users are never changed,
+ * so a restore cannot bring back an old password, or remove the target's. `default` is set last, because the connection
+ * may lose its permissions with it.
  */
-export async function restoreUsers(link: NodeConnections, lines: readonly string[]): Promise<string[]> {
+export async function restoreUsers(link: NodeConnections, lines: readonly string[], adds: boolean): Promise<UserChanges> {
   const existing = new Map((await readUsers(link)).map((line) => [nameIn(line), line]));
   const isDefault = (line: string): number => Number(nameIn(line) === 'default');
-  const kept: string[] = [];
+  const [absent, differing]: [string[], string[]] = [[], []];
   for (const line of lines.toSorted((a, b) => isDefault(a) - isDefault(b))) {
     const [, name = '', ...rules] = line.split(' ');
     const present = existing.get(name);
     if (present === line) continue;
-    if (present !== undefined && !UNCONFIGURED.test(present)) kept.push(name);
-    else
-      await link.ask([
-        'ACL',
-        'SETUSER',
-        ...[name, ...(present === undefined ? [] : CLEARING), ...rules].map(latin1Bytes),
-      ]);
+    const isAbsent = present === undefined || UNCONFIGURED.test(present);
+    (isAbsent ? absent : differing).push(name);
+    const words = [name, ...(present === undefined ? [] : CLEARING), ...rules];
+    if (isAbsent && adds) await link.ask(['ACL', 'SETUSER', ...words.map(latin1Bytes)]);
   }
-  return kept;
+  return { absent, differing };
 }
 
 function nameIn(line: string): string {

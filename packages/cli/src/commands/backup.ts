@@ -1,4 +1,5 @@
 /** `torc backup`: creates, lists, verifies, restores and prunes backups. */
+import { readFile } from 'node:fs/promises';
 import process from 'node:process';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
@@ -8,12 +9,13 @@ import { BackupArchive } from '../backup/archive.ts';
 import { BackupError } from '../backup/backup-error.ts';
 import { BackupCreator } from '../backup/create.ts';
 import { DirectoryTarget } from '../backup/directory-target.ts';
-import type { BackedUpPartition } from '../backup/manifest.ts';
+import { EncryptedTarget, parseKeyFile } from '../backup/encrypted-target.ts';
 import { NodeConnections } from '../backup/node-connections.ts';
 import { prune } from '../backup/prune.ts';
 import { BackupRestorer } from '../backup/restore.ts';
 import type { Addressing } from '../backup/s3/settings.ts';
-import { undeliveredHintWarnings, listBackups, backupListText, backupSummaryOf } from '../backup/summary.ts';
+import { stateOfBackup } from '../backup/stored-state.ts';
+import { undeliveredHintWarnings, restoreReportText, listBackups, backupListText, backupSummaryOf } from '../backup/summary.ts';
 import type { BackupTarget } from '../backup/target.ts';
 import { findDamage } from '../backup/verify.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
@@ -33,6 +35,9 @@ interface BackupFlags extends NodeConnectionFlags {
   readonly takeOver: boolean;
   readonly id?: string;
   readonly databases?: string;
+  readonly prefix?: string;
+  readonly users: boolean;
+  readonly keyFile?: string;
   readonly resume: boolean;
   readonly replace: boolean;
   readonly keepLayouts: boolean;
@@ -64,12 +69,14 @@ function actionOptions(): (readonly [Option, readonly string[]])[] {
       ),
       ['restore'],
     ],
+    [new Option('--prefix <prefix>', 'only the keys that begin with this, without users and settings'), ['restore']],
+    [flag('--users', 'add missing users even if the target has keys').conflicts(['databases', 'prefix']), ['restore']],
     [flag('--resume', 'accept a target that has keys, and keep them').conflicts('replace'), ['restore']],
     [flag('--replace', 'accept a target that has keys, and overwrite those that the backup has'), ['restore']],
     [flag('--keep-layouts', "do not shard or unshard the target's databases"), ['restore']],
     [new Option('--keep <count>', 'the number of backups to keep').argParser(integerParser(1, 1_000_000)), ['prune']],
     [flag('--all-stores', 'also count and delete the backups of other stores'), ['prune']],
-    [flag('--dry-run', 'only show what would be deleted'), ['prune']],
+    [flag('--dry-run', 'only show what would be done'), ['restore', 'prune']],
   ];
 }
 
@@ -87,6 +94,11 @@ export function backupCommand(): Command {
     option.description = `${actions.join(', ')}: ${option.description}`;
     command.addOption(option);
   }
+  command.addOption(
+    new Option('--key-file <path>', 'encrypt with the first 256-bit key in this file, and decrypt with any').env(
+      'TORC_BACKUP_KEY_FILE',
+    ),
+  );
   command.addOption(
     new Option('--s3-addressing <style>', 'whether the bucket is named in the path or in the host name')
       .choices(['path', 'virtual'])
@@ -116,7 +128,7 @@ export function backupCommand(): Command {
 async function run(action: Action, location: string, flags: BackupFlags): Promise<number> {
   const link = new NodeConnections(flags);
   try {
-    return await action(new BackupArchive(await targetAt(location, flags)), flags, link);
+    return await action(new BackupArchive(await withKeys(await targetAt(location, flags), flags)), flags, link);
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
     warn(error.message);
@@ -133,6 +145,14 @@ async function targetAt(location: string, flags: BackupFlags): Promise<BackupTar
   }
   if (location.trim() !== '' && !/^[a-z][a-z0-9]+:\//i.test(location)) return new DirectoryTarget(location);
   throw new InvalidArgumentError('invalid location: expected a directory, or s3://bucket/prefix');
+}
+
+async function withKeys(target: BackupTarget, { keyFile }: BackupFlags): Promise<BackupTarget> {
+  if (keyFile === undefined) return target;
+  const text = await readFile(keyFile, 'utf8').catch((error: unknown) => {
+    throw new BackupError(`cannot read the key file: ${(error as Error).message}`);
+  });
+  return new EncryptedTarget(target, parseKeyFile(text, keyFile));
 }
 
 async function create(archive: BackupArchive, flags: BackupFlags, link: NodeConnections): Promise<number> {
@@ -169,29 +189,29 @@ async function verify(archive: BackupArchive, flags: BackupFlags): Promise<numbe
 
 async function restore(archive: BackupArchive, flags: BackupFlags, link: NodeConnections): Promise<number> {
   const manifest = await archive.choose(flags.id);
-  const restoration = new BackupRestorer(link, archive, manifest, {
-    databases: flags.databases === undefined ? undefined : parseDatabaseList(flags.databases),
+  const state = stateOfBackup(archive, manifest);
+  const databases = flags.databases === undefined ? undefined : parseDatabaseList(flags.databases);
+  const restoration = new BackupRestorer(link, state, {
+    databases,
+    prefix: flags.prefix === undefined ? undefined : Buffer.from(flags.prefix),
     existing: flags.replace ? 'replace' : flags.resume ? 'keep' : 'refuse',
     keepsLayouts: flags.keepLayouts,
+    addsUsers: flags.users,
   });
-  const { shares } = restoration;
   await restoration.check();
-  const problems = await withProgress('verifying', shares, (add) => findDamage(archive, shares, add));
+  const needed = manifest.shares.filter(({ keys }) => databases?.some((db) => db in keys) ?? true);
+  const problems = await withProgress('verifying', needed, (add) => findDamage(archive, needed, add));
   if (problems.length > 0) {
     const advice = `The backup ${manifest.id} is damaged, so nothing was restored. Choose another with --id`;
     throw new BackupError([...problems, advice].join('\n'));
   }
   cancelOnSignal(link, archive.target);
-  const report = await withProgress('restoring', shares, (add) => restoration.write(add));
-  const kept = Object.entries(report.kept).filter(([, names]) => names.length > 0);
-  const notes = kept.map(([what, names]) => `kept the target's own ${what}: ${names.join(', ')}`);
-  const isComplete = report.problems.length === 0;
-  const verdict = isComplete
-    ? `restored the backup ${report.id}: ${countWithNounText(report.keys, 'key')}`
-    : `the restore of the backup ${report.id} is incomplete; --resume adds the missing keys`;
-  printReport(flags, report, [verdict, ...notes].join('\n'));
+  const report = await (flags.dryRun
+    ? withProgress('counting', restoration.shares, (add) => restoration.preview(add))
+    : withProgress('restoring', restoration.shares, (add) => restoration.write(add)));
+  printReport(flags, report, restoreReportText(state.name, report, flags.dryRun));
   for (const warning of [...report.problems, ...report.notes, ...undeliveredHintWarnings(manifest)]) warn(warning);
-  return isComplete ? 0 : EXIT_FAILED;
+  return report.problems.length === 0 ? 0 : EXIT_FAILED;
 }
 
 async function pruneOld(archive: BackupArchive, flags: BackupFlags, link: NodeConnections): Promise<number> {
@@ -239,7 +259,7 @@ function cancelOnSignal(link: NodeConnections, target: BackupTarget): void {
 
 function withProgress<T>(
   label: string,
-  shares: readonly BackedUpPartition[],
+  shares: readonly { readonly dataBytes: number }[],
   work: (add: (sizeBytes: number) => void) => Promise<T>,
 ): Promise<T> {
   const state = { doneBytes: 0, totalBytes: sumBy(shares, ({ dataBytes }) => dataBytes) };

@@ -5,8 +5,8 @@ import { ByteWriter } from '@torc/base/byte-writer';
 import { encodeSiblings, SIBLINGS_ENTRY_KIND, writeEntry } from '@torc/server/backup/entry';
 import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { BackupArchive } from '../../src/backup/archive.ts';
-import { INCREMENTAL_OP_ADD_ENTRIES, writeIncrementalLayerOp } from '../../src/backup/layer.ts';
-import type { BackedUpPartition } from '../../src/backup/manifest.ts';
+import { INCREMENTAL_OP_ADD_ENTRIES, IncrementalLayerReader, writeIncrementalLayerOp } from '../../src/backup/layer.ts';
+import type { BackupPart } from '../../src/backup/manifest.ts';
 import { NodeConnections } from '../../src/backup/node-connections.ts';
 import { PartitionRestorer } from '../../src/backup/partition-restorer.ts';
 import { arrayOf } from '@torc/testkit/clients/store-contents';
@@ -32,8 +32,8 @@ test('a restore keeps up to 1,024 siblings of a key, and reports the older ones'
   context.after(() => link.close());
   const archive = new BackupArchive(new MemoryTarget());
   context.mock.method(archive, 'read', async () => layerOfCarts());
-  const share = { layers: [[{ name: 'carts' }]] } as unknown as BackedUpPartition;
-  const job = { link, archive, databases: [1], keepsExisting: true, problems: new Set<string>(), onDone() {} };
+  const share = { open: () => new IncrementalLayerReader(archive, [[{ name: 'carts' } as BackupPart]]) };
+  const job = { link, databases: [1], mode: 'add', problems: new Set<string>(), onDone() {}, onKey() {} } as const;
 
   await new PartitionRestorer(job, share).run(await link.plan());
   await link.ask(['SELECT', '1']);

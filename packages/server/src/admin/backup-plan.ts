@@ -8,6 +8,8 @@ import { type BackupPartition, backupPartitionOf } from '../backup/backup-partit
 import { type UnfinishedRestore, unfinishedRestoreOf } from '../backup/unfinished-restore.ts';
 import type { ServerRingAccess } from './server-ring-access.ts';
 
+const PROTOCOL_OF_RECOVERY_COMMANDS = 7;
+
 export interface BackupPlanDatabase extends Pick<DatabaseStatus, 'levels'> {
   readonly db: number;
   readonly name: string;
@@ -53,6 +55,8 @@ export interface BackupPlan {
   readonly unreachable: readonly string[];
   /** True for a ring, unless the member has release 0.6 and the ring has not run a command across slots. */
   readonly needsJointSnapshot?: boolean;
+  /** Whether all members have the subcommands that release 0.7 added. */
+  readonly hasRecoveryCommands?: boolean;
   /** As the asked node knows it. */
   readonly unfinishedRestore?: UnfinishedRestore | undefined;
 }
@@ -87,6 +91,7 @@ export function standaloneBackupPlan(node: TorcNode): BackupPlan {
     databases,
     hints: {},
     unreachable: [],
+    hasRecoveryCommands: true,
     unfinishedRestore: unfinishedRestoreOf(node.engine),
   };
 }
@@ -106,6 +111,7 @@ export async function ringBackupPlan(node: TorcNode, host: ServerRingAccess, isT
     databases: statuses.map((status) => plannedDatabase(node, status)),
     hints: Object.fromEntries(hinting.map(({ actor, hints }) => [ring.nameOf(actor), hints])),
     unreachable: silent.map(([actor]) => ring.nameOf(actor)),
+    hasRecoveryCommands: !ring.hasMemberBelow(PROTOCOL_OF_RECOVERY_COMMANDS),
     unfinishedRestore: unfinishedRestoreOf(node.engine),
   };
 }

@@ -17,8 +17,9 @@ import { EngineKey } from '@torc/storage/key';
 import { STATE_LAST_BACKUP_MS, STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import { backupPartitionName } from '../backup/backup-partition.ts';
 import { BackupEntryBatch } from '../backup/batch.ts';
-import { RestoredEntryWriter } from '../backup/entry-writer.ts';
+import { RESTORE_MODES, RestoredEntryWriter } from '../backup/entry-writer.ts';
 import { type BackupEntry, readEntries } from '../backup/entry.ts';
+import { lastWriteOf } from '../backup/last-write.ts';
 import { TRY_AGAIN_ERROR_CODE } from '../backup/open-snapshots.ts';
 import { noteRestore } from '../backup/unfinished-restore.ts';
 import { ringBackupPlan, standaloneBackupPlan } from './backup-plan.ts';
@@ -148,13 +149,22 @@ export const torcBackupCommand: ServerContainerCommand = {
       writes: true,
       flags: ['denyoom', 'admin', 'no_multi'],
       everyKeyAccess: KEY_WRITE_PERMISSION,
-      summary: 'Writes entries of a backup into one partition, and returns a token if a collection is unfinished.',
+      summary: 'Writes entries of a backup into one partition, and returns a token if a collection is unfinished. ADD also returns which keys it kept.',
       complexity: 'O(N)',
-      syntax: `${POSITION_SYNTAX} <KEEP | REPLACE> entries ...`,
+      syntax: `${POSITION_SYNTAX} <KEEP | REPLACE | ADD> entries ...`,
       ...atLeader(),
       opensCollections: true,
-      places: restoredKeys,
+      places: (call) => keysNamedBy(call, 5),
       run: restore,
+    },
+    stamps: {
+      since: '0.7.0',
+      summary: "Returns the stamp of each key's last write, and 1 if the key exists. The keys must be in one partition.",
+      complexity: 'O(N)',
+      syntax: `${POSITION_SYNTAX} entries`,
+      ...atLeader(),
+      places: (call) => keysNamedBy(call, 4),
+      run: (call) => withEntries(call, 4, (entries) => call.reply.value(entries.map((one) => lastWriteOf(call, one)))),
     },
   },
 };
@@ -180,10 +190,24 @@ function readBatch(call: ServerCommandCall): Promise<BackupEntryBatch> {
 
 function restore(call: ServerCommandCall): void {
   const { node, reply, server } = call;
-  const keepsExisting = call.isWord(4, 'keep');
-  if (!keepsExisting && !call.isWord(4, 'replace')) return reply.error(SYNTAX_ERROR);
+  const mode = RESTORE_MODES.find((word) => call.isWord(4, word));
+  if (mode === undefined) return reply.error(SYNTAX_ERROR);
+  withEntries(call, 5, (entries) => {
+    for (const db of new Set(keysOf(entries).map(({ bucket }) => bucket))) {
+      node.evictor.requireRoom(db);
+      node.uses.noteForeignData(db);
+    }
+    const writer = new RestoredEntryWriter(call, server.backups.builds, mode);
+    const token = writer.write(entries);
+    reply.value(mode === 'keep' || mode === 'replace' ? token : [token, writer.keptKeys]);
+  });
+}
+
+/** Runs `work` on the entries from argument `first` on, provided that their keys are in the command's partition. */
+function withEntries(call: Call, first: number, work: (entries: BackupEntry[]) => void): void {
+  const { node } = call;
   try {
-    const entries = entriesOf(call);
+    const entries = entriesOf(call, first);
     for (const { bucket, position } of keysOf(entries)) {
       if (!node.buckets.some(({ db }) => db === bucket)) throw new CodecError(`there is no database ${bucket}`);
       if (
@@ -192,19 +216,17 @@ function restore(call: ServerCommandCall): void {
       ) {
         throw new CommandAborted(`${TRY_AGAIN_ERROR_CODE} the keys are not in one partition`);
       }
-      node.evictor.requireRoom(bucket);
-      node.uses.noteForeignData(bucket);
     }
-    reply.integer(new RestoredEntryWriter(call, server.backups.builds, keepsExisting).write(entries));
+    work(entries);
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
     throw new CommandAborted(`ERR invalid backup entries: ${error.message}`);
   }
 }
 
-function restoredKeys(call: Call): EngineKey[] {
+function keysNamedBy(call: Call, first: number): EngineKey[] {
   try {
-    return keysOf(entriesOf(call));
+    return keysOf(entriesOf(call, first));
   } catch (error) {
     if (!(error instanceof CodecError)) throw error;
     return [];
@@ -212,8 +234,8 @@ function restoredKeys(call: Call): EngineKey[] {
 }
 
 /** The entries are divided among several arguments, because one entry may exceed the size limit of an argument. */
-function entriesOf({ args: { bytes, starts, ends, count } }: Call): BackupEntry[] {
-  const parts = Array.from({ length: count - 5 }, (_, index) => bytes.subarray(starts[5 + index], ends[5 + index]));
+function entriesOf({ args: { bytes, starts, ends, count } }: Call, first: number): BackupEntry[] {
+  const parts = Array.from({ length: count - first }, (_, at) => bytes.subarray(starts[first + at], ends[first + at]));
   const joined = Buffer.concat(parts);
   return readEntries(new Uint8Array(joined.buffer, joined.byteOffset, joined.length));
 }

@@ -47,6 +47,10 @@ const MAX_PAGE_NUMBER = 2 ** 48 - 1;
 /** A shape for opening a key's page store. It is never edited, so it leaves no head. */
 const ANY_SHAPE = { type: HASH, emptyHead: emptyCollectionHead(1, 0) } as const;
 
+/** `keep` and `add` leave existing keys alone. Release 0.6 lacks `add`, whose reply also names those keys. */
+export const RESTORE_MODES = ['keep', 'replace', 'add'] as const;
+export type RestoreMode = (typeof RESTORE_MODES)[number];
+
 /** The collection whose pages are arriving. */
 interface PagedCollection {
   readonly owner: BackupEntry;
@@ -59,15 +63,18 @@ interface PagedCollection {
 }
 
 export class RestoredEntryWriter {
+  /** The keys that were left alone, by their order among the keys that end in this command. */
+  readonly keptKeys: number[] = [];
   readonly #call: Call;
   readonly #builds: CollectionsBeingRestored;
-  readonly #keepsExisting: boolean;
+  readonly #mode: RestoreMode;
+  #keyCount = 0;
   #paged: PagedCollection | undefined;
 
-  constructor(call: Call, builds: CollectionsBeingRestored, keepsExisting: boolean) {
+  constructor(call: Call, builds: CollectionsBeingRestored, mode: RestoreMode) {
     this.#call = call;
     this.#builds = builds;
-    this.#keepsExisting = keepsExisting;
+    this.#mode = mode;
   }
 
   /**
@@ -132,8 +139,11 @@ export class RestoredEntryWriter {
       throw new CodecError('a head does not belong to the pages before it');
     }
     const identity = paged?.identity;
-    if (paged !== undefined && identity === undefined) return;
-    if (this.#keepsExistingKey(entry)) return identity && paged.store.detached?.(identity);
+    this.#keyCount += 1;
+    if ((paged !== undefined && identity === undefined) || this.#keepsExistingKey(entry)) {
+      this.keptKeys.push(this.#keyCount - 1);
+      return identity && paged.store.detached?.(identity);
+    }
     if (isString) return this.#writeString(entry, kind === STRING ? [{ expiresAtMs, value }] : readSiblings(value));
     const head = ByteRange.of(identity === undefined ? value : copyHeadWithNewCollectionId(value, identity));
     const shape = { type: collectionTypeOf(entry), emptyHead: head, expiresAtMs };
@@ -159,7 +169,7 @@ export class RestoredEntryWriter {
   }
 
   #keepsExistingKey({ db, key }: BackupEntry): boolean {
-    if (!this.#keepsExisting) return false;
+    if (this.#mode === 'replace') return false;
     const { keyspace, view } = this.#call;
     const exists = keyspace.read(db, key, 0, key.length, view);
     holdReplyUntilReadValueCommits(this.#call);

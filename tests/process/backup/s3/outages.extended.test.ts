@@ -12,6 +12,7 @@ import { BackupCreator } from '@torc/cli/backup/create';
 import type { Manifest } from '@torc/cli/backup/manifest';
 import { NodeConnections } from '@torc/cli/backup/node-connections';
 import { BackupRestorer } from '@torc/cli/backup/restore';
+import { stateOfBackup } from '@torc/cli/backup/stored-state';
 import { S3Target } from '@torc/cli/backup/s3/s3-target';
 import { arrayOf, sendCommands } from '@torc/testkit/clients/store-contents';
 import { hashLargeList, writeLargeList } from './large-list.ts';
@@ -72,7 +73,7 @@ test('a backup and a restore send keep-alives to the node while the store stalls
     return stall(request, serve);
   };
   const options = { databases: [2], existing: 'refuse', keepsLayouts: false } as const;
-  await new BackupRestorer(writing, archive, manifest, options).write(() => {}).finally(() => writing.close());
+  await new BackupRestorer(writing, stateOfBackup(archive, manifest), options).write(() => {}).finally(() => writing.close());
   assert.equal(await hashLargeList(target), await hashLargeList(source));
   assert.equal(Number(listCount), 1, 'the list must be finished before the keys of other databases are skipped');
 });
