@@ -125,7 +125,8 @@ describe('torc backup on a ring', { timeout: 600_000 }, () => {
     const link = new (class extends NodeConnections {
       override async ask(words: Parameters<NodeConnections['ask']>[0]): ReturnType<NodeConnections['ask']> {
         const reply = await super.ask(words);
-        if (words[1] === 'RESTORE' && words[2] === '1' && (reply as number[])[0] !== 0 && (unfinished += 1) === 5) await victim.kill();
+        if (words[1] === 'RESTORE' && words[2] === '1' && (reply as number[])[0] !== 0 && (unfinished += 1) === 5)
+          await victim.kill();
         return reply;
       }
     })({ host: '127.0.0.1', port: entry, credentials: {} });

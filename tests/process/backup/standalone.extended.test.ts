@@ -88,7 +88,10 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     const changed = await readAllKeys(target);
     assert.match(await torc('restore store', target, 1), /has keys in database 0, 1, so nothing was restored/);
     const others = (original.size - 2).toLocaleString('en-US');
-    assert.match(await torc('restore store --resume --dry-run', target), RegExp(`write 2 keys, keep ${others} existing`));
+    assert.match(
+      await torc('restore store --resume --dry-run', target),
+      RegExp(`write 2 keys, keep ${others} existing`),
+    );
     assertSameContents(await readAllKeys(target), changed);
     assert.match(
       await torc('restore store --resume', target),

@@ -41,14 +41,23 @@ export function requireCurrentRelease({ hasRecoveryCommands }: BackupPlan, featu
 }
 
 /** Returns the last write of each key. Keys of one partition should be adjacent. */
-export function readLastWrites(link: NodeConnections, plan: BackupPlan, names: readonly KeyName[]): Promise<LastWrite[]> {
+export function readLastWrites(
+  link: NodeConnections,
+  plan: BackupPlan,
+  names: readonly KeyName[],
+): Promise<LastWrite[]> {
   return retryOnTransientBackupError(async (isRetry) => {
     const placeOf = placeFinderOf(isRetry ? await link.plan() : plan);
     const batches: (Place & { readonly entries: ByteWriter; count: number })[] = [];
     for (const { db, key } of names) {
       const { first } = placeOf({ db, key });
       let batch = batches.at(-1);
-      if (batch?.db !== db || batch.first !== first || batch.count === BATCH_ENTRIES || batch.entries.end >= BATCH_BYTES)
+      if (
+        batch?.db !== db ||
+        batch.first !== first ||
+        batch.count === BATCH_ENTRIES ||
+        batch.entries.end >= BATCH_BYTES
+      )
         batches.push((batch = { db, first, entries: new ByteWriter(), count: 0 }));
       writeEntry(batch.entries, { kind: STRING, db, number: 0, key, value: NO_BYTES });
       batch.count += 1;

@@ -87,8 +87,7 @@ export class PartitionRestorer {
         // collection.
         if (isSkipped && this.#keepAliveRequest !== undefined) await flush();
         if (isSkipped) continue;
-        const place =
-          entry.kind === COLLECTION_PAGE_VALUE_TYPE ? this.#place : placeOf(entry);
+        const place = entry.kind === COLLECTION_PAGE_VALUE_TYPE ? this.#place : placeOf(entry);
         const isFull = this.#batch.end >= BATCH_BYTES || this.#batchEntries >= BATCH_ENTRIES;
         if (isFull || place.db !== this.#place.db || place.first !== this.#place.first) await flush();
         this.#add(entry, place);

@@ -52,7 +52,11 @@ export interface UserChanges {
  * so a restore cannot bring back an old password, or remove the target's. `default` is set last, because the connection
  * may lose its permissions with it.
  */
-export async function restoreUsers(link: NodeConnections, lines: readonly string[], adds: boolean): Promise<UserChanges> {
+export async function restoreUsers(
+  link: NodeConnections,
+  lines: readonly string[],
+  adds: boolean,
+): Promise<UserChanges> {
   const existing = new Map((await readUsers(link)).map((line) => [nameIn(line), line]));
   const isDefault = (line: string): number => Number(nameIn(line) === 'default');
   const [absent, differing]: [string[], string[]] = [[], []];

@@ -15,7 +15,13 @@ import { prune } from '../backup/prune.ts';
 import { BackupRestorer } from '../backup/restore.ts';
 import type { Addressing } from '../backup/s3/settings.ts';
 import { stateOfBackup } from '../backup/stored-state.ts';
-import { undeliveredHintWarnings, restoreReportText, listBackups, backupListText, backupSummaryOf } from '../backup/summary.ts';
+import {
+  undeliveredHintWarnings,
+  restoreReportText,
+  listBackups,
+  backupListText,
+  backupSummaryOf,
+} from '../backup/summary.ts';
 import type { BackupTarget } from '../backup/target.ts';
 import { findDamage } from '../backup/verify.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';

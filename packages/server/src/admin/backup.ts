@@ -149,7 +149,8 @@ export const torcBackupCommand: ServerContainerCommand = {
       writes: true,
       flags: ['denyoom', 'admin', 'no_multi'],
       everyKeyAccess: KEY_WRITE_PERMISSION,
-      summary: 'Writes entries of a backup into one partition, and returns a token if a collection is unfinished. ADD also returns which keys it kept.',
+      summary:
+        'Writes entries of a backup into one partition, and returns a token if a collection is unfinished. ADD also returns which keys it kept.',
       complexity: 'O(N)',
       syntax: `${POSITION_SYNTAX} <KEEP | REPLACE | ADD> entries ...`,
       ...atLeader(),
@@ -159,7 +160,8 @@ export const torcBackupCommand: ServerContainerCommand = {
     },
     stamps: {
       since: '0.7.0',
-      summary: "Returns the stamp of each key's last write, and 1 if the key exists. The keys must be in one partition.",
+      summary:
+        "Returns the stamp of each key's last write, and 1 if the key exists. The keys must be in one partition.",
       complexity: 'O(N)',
       syntax: `${POSITION_SYNTAX} entries`,
       ...atLeader(),

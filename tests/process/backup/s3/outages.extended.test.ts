@@ -73,7 +73,9 @@ test('a backup and a restore send keep-alives to the node while the store stalls
     return stall(request, serve);
   };
   const options = { databases: [2], existing: 'refuse', keepsLayouts: false } as const;
-  await new BackupRestorer(writing, stateOfBackup(archive, manifest), options).write(() => {}).finally(() => writing.close());
+  await new BackupRestorer(writing, stateOfBackup(archive, manifest), options)
+    .write(() => {})
+    .finally(() => writing.close());
   assert.equal(await hashLargeList(target), await hashLargeList(source));
   assert.equal(Number(listCount), 1, 'the list must be finished before the keys of other databases are skipped');
 });
