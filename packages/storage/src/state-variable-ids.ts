@@ -75,6 +75,8 @@ export const STATE_RESTORE_PLACEMENT_HASH = 38;
 export const STATE_RESTORING_BACKUP_MS = 39;
 export const STATE_RESTORING_DATABASES = 40;
 export const STATE_RESTORING_SINCE_MS = 41;
+/** The latest time that `torc backup follow` has reported to this node as restorable, in ms since 1970. */
+export const STATE_LAST_RECOVERY_POINT_MS = 42;
 /** For each kind of ring-wide settings, a digest of the last version that every member has confirmed to this one. */
 export const STATE_CONFIRMED_LEVELS = 48;
 export const STATE_CONFIRMED_EVICTION = 49;

@@ -88,7 +88,7 @@ test("a backup keeps keys that look expired only because their leader's clock ha
   cluster.sim('a1').clock.jumpWall(HOUR_MS);
   const { node } = cluster.node('a1');
   const snapshot = node.engine.snapshots.take();
-  const batches = new BatchReader(node, snapshot, new BufferPool(0)).batches({
+  const batches = new BatchReader(node, { snapshot, takenMs: node.wallMs() }, new BufferPool(0)).batches({
     databases: [LWW_DB],
     first: 0,
     last: 2 ** 32 - 1,

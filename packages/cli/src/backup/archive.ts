@@ -87,18 +87,13 @@ export class BackupArchive {
 
   async manifest(id: string): Promise<Manifest> {
     const name = `${id}/${MANIFEST_FILE}`;
-    const manifest = parseManifest(await this.#get(name), this.pathOf(name));
+    const manifest = parseManifest(await this.get(name), this.pathOf(name));
     if (manifest.id !== id) throw new DamagedBackup(`${this.pathOf(name)} belongs to the backup ${manifest.id}`);
     return manifest;
   }
 
   async write(name: string, blocks: readonly CompressedBlock[]): Promise<BackupPart> {
-    const chunks = blocks.flatMap(([rawBytes, compressed]) => {
-      const header = new ByteWriter(32);
-      header.varint(rawBytes);
-      header.varint(compressed.length);
-      return [header.written, compressed];
-    });
+    const chunks = encodeBlocks(blocks);
     const [sizeBytes, sha256] = [sumBy(chunks, ({ length }) => length), sha256Of(...chunks)];
     await this.target.put(name, chunks);
     return { name, sizeBytes, rawBytes: totalUncompressedBytes(blocks), sha256 };
@@ -106,21 +101,19 @@ export class BackupArchive {
 
   /** Returns the uncompressed contents of a part, or rejects with a `DamagedBackup`. */
   async read({ name, sizeBytes, sha256 }: BackupPart): Promise<Uint8Array> {
-    const bytes = await this.#get(name);
+    const bytes = await this.get(name);
     const damaged = (problem: string): Error => new DamagedBackup(`${this.pathOf(name)} is damaged: ${problem}`);
     if (bytes.length !== sizeBytes) throw damaged(`it has ${bytes.length} bytes instead of ${sizeBytes}`);
     if (sha256Of(bytes) !== sha256) throw damaged('its checksum does not match');
-    const reader = new ByteReader(this.pathOf(name), bytes);
-    const blocks: CompressedBlock[] = [];
-    while (!reader.isDone) blocks.push([reader.varint(), reader.raw(reader.varint())]);
-    return unpackBlocks(blocks);
+    return decodeBlocks(this.pathOf(name), bytes);
   }
 
   pathOf(name: string): string {
     return pathIn(this.target, name);
   }
 
-  async #get(name: string): Promise<Uint8Array> {
+  /** Returns a whole file, or rejects with a `DamagedBackup`. */
+  async get(name: string): Promise<Uint8Array> {
     const bytes = await this.target.get(name);
     if (bytes === undefined) throw new DamagedBackup(`${this.pathOf(name)} is missing`);
     if (isEncrypted(bytes)) throw new BackupError(`${this.pathOf(name)} is encrypted: name its key with --key-file`);
@@ -128,9 +121,31 @@ export class BackupArchive {
   }
 }
 
+export function encodeBlocks(blocks: readonly CompressedBlock[]): Uint8Array[] {
+  return blocks.flatMap(([rawBytes, compressed]) => {
+    const header = new ByteWriter(32);
+    header.varint(rawBytes);
+    header.varint(compressed.length);
+    return [header.written, compressed];
+  });
+}
+
+/** Returns the uncompressed contents. `path` names the bytes in errors. */
+export function decodeBlocks(path: string, bytes: Uint8Array): Uint8Array {
+  const reader = new ByteReader(path, bytes);
+  const blocks: CompressedBlock[] = [];
+  while (!reader.isDone) blocks.push([reader.varint(), reader.raw(reader.varint())]);
+  return unpackBlocks(blocks);
+}
+
+/** Returns the second in which a backup began, in ms since 1970. */
+export function timeOfBackupId(id: string): number {
+  return Date.parse(id.replace(ID, '$1-$2-$3T$4:$5:$6Z'));
+}
+
 /** Returns an id that sorts after all existing ones, even if this machine's clock is behind. */
 export function newBackupId(folders: readonly BackupFolderListing[], nowMs: number): string {
-  const newestMs = Date.parse(folders.at(-1)?.id.replace(ID, '$1-$2-$3T$4:$5:$6Z') ?? '') || 0;
+  const newestMs = timeOfBackupId(folders.at(-1)?.id ?? '') || 0;
   const time = new Date(Math.max(nowMs, newestMs + 1000)).toISOString().replaceAll(/[-:]|\.\d+/g, '');
   return `${time}-${randomBytes(3).toString('hex')}`;
 }

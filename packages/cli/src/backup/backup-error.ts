@@ -33,3 +33,13 @@ export class PartitionChangedError extends TransientBackupError {
 export class NeedsJointSnapshot extends PartitionChangedError {
   override readonly name = 'NeedsJointSnapshot';
 }
+
+/** A change feed is off, or no longer has the changes after a cursor. */
+export class LostFeed extends TransientBackupError {
+  override readonly name = 'LostFeed';
+}
+
+/** The location belongs to another store. */
+export class WrongStore extends BackupError {
+  override readonly name = 'WrongStore';
+}

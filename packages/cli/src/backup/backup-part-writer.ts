@@ -27,9 +27,17 @@ export class BackupPartWriter {
     this.#blocks.push(...blocks);
   }
 
-  /** Call wherever a part may end. */
-  async endPartIfFull(): Promise<void> {
-    if (totalUncompressedBytes(this.#blocks) + this.buffer.end >= this.#partBytes) await this.#endPart();
+  /** Call wherever a part may end. Returns whether one has ended. */
+  async endPartIfFull(): Promise<boolean> {
+    const isFull = totalUncompressedBytes(this.#blocks) + this.buffer.end >= this.#partBytes;
+    if (isFull) await this.#endPart();
+    return isFull;
+  }
+
+  /** Removes and returns the bytes that no part has yet, for a caller that stores them in another file. */
+  takeRest(): CompressedBlock[] {
+    this.#packBuffer();
+    return this.#blocks.splice(0);
   }
 
   /** Resolves when all parts are durable. */

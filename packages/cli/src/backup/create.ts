@@ -1,21 +1,20 @@
 /** `torc backup create`: checks that the location belongs to the store, copies every share, and writes the manifest. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { BackupPlan } from '@torc/server/admin/backup-plan';
+import type { BackupPlan, JointSnapshotPlan } from '@torc/server/admin/backup-plan';
 import { backupPartitionName } from '@torc/server/backup/backup-partition';
 import { packageVersion } from '../version.ts';
 import type { ProgressState } from '../work-progress.ts';
 import { sumBy } from '../sum-by.ts';
-import { readFunctionLibraries, readUsers } from './users-and-libraries.ts';
+import { readUsersAndLibraries } from './users-and-libraries.ts';
 import { type BackupArchive, newBackupId, createPartExistsPredicate } from './archive.ts';
 import { BackupError } from './backup-error.ts';
 import { BackupFolder } from './backup-folder.ts';
-import { type Manifest, backupPartsOf, type BackedUpPartition } from './manifest.ts';
+import { type Manifest, backupPartsOf, type BackedUpPartition, type StoreSettings } from './manifest.ts';
 import { type NodeConnections, retryOnTransientBackupError } from './node-connections.ts';
 import { StoreToBackupCopier } from './store-to-backup-copier.ts';
 import {
   type BackupLocationOwnerIds,
-  locationOwnerIdsForNextBackup,
-  wrongStoreMessage,
+  requireOwnerIds,
   claimLocationForStore,
 } from './store-id.ts';
 
@@ -31,7 +30,15 @@ export interface CreateBackupOptions {
   readonly verifies?: boolean;
   /** Whether to accept a location whose newest backup is of another store. */
   readonly takesOver?: boolean;
+  /** The recovery point whose state is to be copied, instead of the present one. */
+  readonly point?: CopiedPoint;
   readonly note: (line: string) => void;
+}
+
+export interface CopiedPoint {
+  readonly timeMs: number;
+  readonly snapshot: JointSnapshotPlan;
+  readonly settings: StoreSettings;
 }
 
 export class BackupCreator {
@@ -80,15 +87,13 @@ export class BackupCreator {
 
   async #writeParts(plan: BackupPlan, folder: BackupFolder, startedMs: number): Promise<Manifest> {
     const [link, archive] = [this.#link, this.#archive];
-    const { isFull = false, verifies = false, note } = this.#options;
+    const { isFull = false, verifies = false, takesOver = false, point, note } = this.#options;
     const newest = await archive.newestIntact(note);
-    const proposed = this.#ownerOf(plan, newest);
+    const proposed = requireOwnerIds(archive.target.location, newest, plan, takesOver);
     await link.broadcast(plan, ['TORC.BACKUP', 'MARK', String(proposed.storeId)]);
     const { storeIds: idsBefore } = await retryOnTransientBackupError(() => link.plan());
     const owner = plan.storeIds.length === 0 ? this.#firstOwner(proposed, idsBefore) : proposed;
-    const [users, libraries] = await retryOnTransientBackupError(() =>
-      Promise.all([readUsers(link), readFunctionLibraries(link)]),
-    );
+    const { users, libraries } = point?.settings ?? (await retryOnTransientBackupError(() => readUsersAndLibraries(link)));
     // A backup needs only one key, so that an old key can be discarded with the backups that were made with it.
     const base = isFull || newest?.keyId !== archive.target.keyId ? undefined : newest;
     this.#copy = new StoreToBackupCopier(
@@ -96,10 +101,10 @@ export class BackupCreator {
       plan,
       await this.#extensibleShares(base),
     );
-    const shares = await this.#copy.run();
+    const shares = await (point === undefined ? this.#copy.run() : this.#copy.runOn(point.snapshot));
     requireSameStore(plan.clusterId, idsBefore, await retryOnTransientBackupError(() => link.plan()));
     const keysIn = (db: number): number => sumBy(shares, ({ keys }) => keys[db] ?? 0);
-    const databases = this.#copy.plan.databases.map((database) => ({ ...database, keys: keysIn(database.db) }));
+    const databases = (point?.settings ?? this.#copy.plan).databases.map((database) => ({ ...database, keys: keysIn(database.db) }));
     const { clusterId, hints, unreachable } = plan;
     const head = {
       id: folder.id,
@@ -109,17 +114,7 @@ export class BackupCreator {
       release: packageVersion(),
       keyId: archive.target.keyId,
     };
-    return { ...head, clusterId, ...owner, databases, users, libraries, hints, unreachable, shares };
-  }
-
-  #ownerOf(plan: BackupPlan, newest: Manifest | undefined): BackupLocationOwnerIds {
-    if (newest === undefined) return claimLocationForStore(plan.storeIds[0]);
-    const owner = locationOwnerIdsForNextBackup(newest, plan.storeIds);
-    if (this.#options.takesOver === true) return claimLocationForStore(owner?.storeId ?? plan.storeIds[0]);
-    if (owner !== undefined) return owner;
-    throw new BackupError(
-      `${wrongStoreMessage(this.#archive.target.location, newest, plan)}\nIf this store has lost its data, restore it first. If it replaces the other store, use --take-over once. Otherwise use another location`,
-    );
+    return { ...head, clusterId, ...owner, databases, users, libraries, hints, unreachable, shares, point: point && pointFieldOf(point, shares) };
   }
 
   /** A node keeps the first id that it is given, which may come from a concurrent backup to another location. */
@@ -140,6 +135,12 @@ export class BackupCreator {
       this.#options.note(`the backup ${base.id} lacks files: copying their keys again`);
     return new Map(whole.filter(isWorthExtending).map((share) => [backupPartitionName(share), share]));
   }
+}
+
+function pointFieldOf({ timeMs, snapshot }: CopiedPoint, stored: readonly BackedUpPartition[]): Manifest['point'] {
+  const names = new Set(stored.map(backupPartitionName));
+  const empty = snapshot.shares.filter((share) => !names.has(backupPartitionName(share)));
+  return { timeMs, emptyShares: empty.map(({ databases, first, last }) => ({ databases, first, last })) };
 }
 
 /** Retries reconnect to the same address, where a node may have started with an empty disk meanwhile. */

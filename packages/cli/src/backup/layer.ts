@@ -78,11 +78,21 @@ export class IncrementalLayerReader {
   }
 
   #readEntries(count: number): EncodedBackupEntry[] {
-    const reader = this.#reader;
-    return Array.from({ length: count }, () => {
-      const start = reader.at;
-      const { kind, db, number, key, value } = readEntry(reader);
-      return { kind, db, number, key, value, bytes: this.#bytes.subarray(start, reader.at) };
-    });
+    return Array.from({ length: count }, () => readEncodedEntry(this.#reader, this.#bytes));
   }
+}
+
+/** Decodes entries without edits between them, a few at a time. `name` names the bytes in errors. */
+export function* decodeEntries(name: string, bytes: Uint8Array): Generator<EncodedBackupEntry[]> {
+  for (const reader = new ByteReader(name, bytes); !reader.isDone;) {
+    const entries: EncodedBackupEntry[] = [];
+    while (!reader.isDone && entries.length < MAX_LAYER_ENTRIES_PER_READ) entries.push(readEncodedEntry(reader, bytes));
+    yield entries;
+  }
+}
+
+function readEncodedEntry(reader: ByteReader, bytes: Uint8Array): EncodedBackupEntry {
+  const start = reader.at;
+  const { kind, db, number, key, value } = readEntry(reader);
+  return { kind, db, number, key, value, bytes: bytes.subarray(start, reader.at) };
 }

@@ -58,7 +58,11 @@ export interface Manifest {
   readonly unreachable: readonly string[];
   /** Shares without keys are omitted. */
   readonly shares: readonly BackedUpPartition[];
+  /** Present if the backup is the state of a recovery point. */
+  readonly point?: { readonly timeMs: number; readonly emptyShares: readonly BackupPartition[] } | undefined;
 }
+
+export type StoreSettings = Pick<Manifest, 'databases' | 'users' | 'libraries'>;
 
 export function encodeManifest(manifest: Manifest): Uint8Array {
   const body = Buffer.from(`torc backup ${FORMAT_VERSION}\n${JSON.stringify(manifest)}\n`);

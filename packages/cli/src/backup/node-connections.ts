@@ -22,7 +22,7 @@ import { isFullBudgetError } from '../budget/budget-watch.ts';
 import { NODEJS_CLIENT_PLATFORM } from '../client-platform.ts';
 import { retry, RETRY_POLICIES } from '../retry.ts';
 import { sumBy } from '../sum-by.ts';
-import { BackupError, FullBudget, NeedsJointSnapshot, TransientBackupError } from './backup-error.ts';
+import { BackupError, FullBudget, LostFeed, NeedsJointSnapshot, TransientBackupError } from './backup-error.ts';
 
 const REPLY_TIMEOUT_MS = 30_000;
 const READ_BYTES: number = 512 * 1024;
@@ -51,7 +51,7 @@ export class NodeConnections {
   readonly endpoint: NodeEndpoint;
   /** The bytes of the requests and replies that went through `read`, without their framing. */
   transferredBytes = 0;
-  #address: string;
+  #current: ClientAddress;
   readonly #machine = { ...NODEJS_CLIENT_PLATFORM, dial: createDialer(lookupHost, new Uint8Array(READ_BYTES)) };
   readonly #pipelines = new Map<string, Pipeline>();
   /** The other members that cannot be used directly. */
@@ -66,7 +66,21 @@ export class NodeConnections {
     this.command = `TORC.${program.toUpperCase()}`;
     this.#keepAliveIntervalMs = keepAliveIntervalMs;
     this.endpoint = { host, port, credentials };
-    this.#address = formatHostPort(host, port);
+    this.#current = { host, port };
+  }
+
+  /** Whether requests go to another member than the one that the user named. */
+  get hasTurned(): boolean {
+    return this.#address !== formatHostPort(this.endpoint.host, this.endpoint.port);
+  }
+
+  get #address(): string {
+    return formatHostPort(this.#current.host, this.#current.port);
+  }
+
+  /** Returns separate connections that begin at the current node, so that long replies on them delay none here. */
+  fork(): NodeConnections {
+    return new NodeConnections({ ...this.endpoint, ...this.#current });
   }
 
   /** Like `plan`, for the first request. It rejects with an `AskError` that explains a wrong address or password. */
@@ -82,8 +96,8 @@ export class NodeConnections {
 
   /** Sends further requests to the next one of these members and the node that the user named, in a cycle. */
   turnToNextOf(others: readonly ClientAddress[]): void {
-    const addresses = [this.endpoint, ...others].map(({ host, port }) => formatHostPort(host, port));
-    this.#address = addresses[(addresses.indexOf(this.#address) + 1) % addresses.length] as string;
+    const all = new Map([this.endpoint, ...others].map(({ host, port }) => [formatHostPort(host, port), { host, port }]));
+    this.#current = [...all.values()][([...all.keys()].indexOf(this.#address) + 1) % all.size] as ClientAddress;
   }
 
   /** Tries direct connections again, because only they reach a node that holds a share but no longer leads it. */
@@ -104,9 +118,9 @@ export class NodeConnections {
   }
 
   /** Rejects with a `TransientBackupError` if a retry may succeed, and otherwise with a `BackupError`. */
-  async ask(words: Words): Promise<Reply> {
+  async ask(words: Words, db = 0): Promise<Reply> {
     this.throwIfCancelled();
-    return this.#askAt(this.#address, words);
+    return this.#askAt(this.#address, words, db);
   }
 
   /**
@@ -209,8 +223,8 @@ export class NodeConnections {
     return [this.command, subcommand, ...(this.endpoint.credentials.tls === undefined ? [] : ['TLS'])];
   }
 
-  async #askAt(address: string, words: Words): Promise<Reply> {
-    const pipeline = this.#pipelineTo(address);
+  async #askAt(address: string, words: Words, db = 0): Promise<Reply> {
+    const pipeline = this.#pipelineTo(address, db);
     const timer = setTimeout(() => pipeline.close(), REPLY_TIMEOUT_MS);
     try {
       const reply = await pipeline.ask(encodeRespCommand(words), { isOver: false, onSend: () => {} });
@@ -218,6 +232,7 @@ export class NodeConnections {
       const message = `${address} answered: ${reply.text}`;
       if (reply.text.startsWith(NEEDS_JOINT_SNAPSHOT_ERROR))
         throw new NeedsJointSnapshot('the ring has begun to run commands across slots');
+      if (/^(RESYNC|NOFEED) /.test(reply.text)) throw new LostFeed(message);
       if (isFullBudgetError(reply.text)) throw new FullBudget(message);
       throw PERMANENT.test(reply.text) ? new BackupError(message) : new TransientBackupError(message);
     } catch (error) {
@@ -228,17 +243,17 @@ export class NodeConnections {
     }
   }
 
-  #pipelineTo(address: string): Pipeline {
-    let pipeline = this.#pipelines.get(address);
+  #pipelineTo(address: string, db: number): Pipeline {
+    let pipeline = this.#pipelines.get(`${address}/${db}`);
     if (pipeline === undefined || pipeline.hasEnded) {
       pipeline = new Pipeline(
         this.#machine,
         address,
         DEFAULT_PIPELINE_LIMITS,
         () => {},
-        connectionSetupOf(this.endpoint.credentials, 0),
+        connectionSetupOf(this.endpoint.credentials, db),
       );
-      this.#pipelines.set(address, pipeline);
+      this.#pipelines.set(`${address}/${db}`, pipeline);
     }
     return pipeline;
   }

@@ -7,6 +7,7 @@
  * 4. Nothing is deleted unless the manifests of the store's kept backups can be read, and their files exist.
  * 5. Only the backups of the location's store are counted and deleted, unless the user includes the others.
  * 6. A backup whose manifest is locked by a retention rule keeps all its files.
+ * 7. Recovery points and their backups are pruned only by age, and the points first.
  */
 import { basename, dirname } from 'node:path/posix';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
@@ -18,10 +19,13 @@ import {
   MANIFEST_FILE,
   createPartExistsPredicate,
   BACKUP_RUNNING_MARKER_FILE,
+  timeOfBackupId,
 } from './archive.ts';
 import { BackupError, DamagedBackup, LockedFile } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
 import { type Manifest, backupPartsOf } from './manifest.ts';
+import { PointHistory } from './points/history.ts';
+import { retainPoints } from './points/retention.ts';
 import { locationOwnerIdsForNextBackup, wrongStoreMessage } from './store-id.ts';
 import type { BackupTargetFileInfo } from './target.ts';
 
@@ -30,8 +34,10 @@ const ABANDONED_MS: number = 15 * BACKUP_HEARTBEAT_INTERVAL_MS;
 const FILES_AT_ONCE = 8;
 
 export interface PruneOptions {
-  /** The number of backups to keep, at least 1. */
-  readonly keep: number;
+  /** The number of backups to keep besides those of recovery points, at least 1, or the time to keep restorable. */
+  readonly keep: number | { readonly forMs: number };
+  /** Whether to keep the backups that `torc backup create` made, whatever their age. */
+  readonly sparesCreated?: boolean;
   readonly isDryRun: boolean;
   readonly nowMs: number;
   /** Whether the backups of all stores count alike. */
@@ -48,11 +54,42 @@ export interface PruneReport {
   readonly deleted: readonly string[];
   /** Backups that could not be deleted because of a retention rule. Always empty in a dry run. */
   readonly locked: readonly string[];
+  /** The number of recovery points that were deleted. */
+  readonly deletedPoints: number;
   readonly freedBytes: number;
 }
 
 export async function prune(archive: BackupArchive, options: PruneOptions): Promise<PruneReport> {
   const { keep, isDryRun, nowMs, isForAllStores = false, plan } = options;
+  const folders = await settledFolders(archive, nowMs);
+  const foreign = isForAllStores ? new Map<string, string[]>() : await foreignBackups(archive, folders, plan);
+  const own = folders.filter(({ id }) => !foreign.has(id));
+  const history = await PointHistory.read(archive);
+  const points = retainPoints(history, typeof keep === 'number' ? 0 : nowMs - keep.forMs, new Set(foreign.keys()));
+  const kept = keptOf(own, history, points.backupIds, options);
+  const needed = new Set([...(await neededFiles(archive, folders, kept)), ...[...foreign.values()].flat()]);
+  const unneeded = folders.flatMap(({ files }) => files).filter(({ name }) => !needed.has(name));
+  const lockedPoints = isDryRun ? new Set<string>() : await deleteFiles(archive, points.deletedFiles);
+  // A point that stays needs the backup that it builds on.
+  const mayDelete = !isDryRun && lockedPoints.size === 0;
+  const staying = mayDelete ? await deleteUnlessLocked(archive, unneeded) : new Set(lockedPoints);
+  if (lockedPoints.size > 0) for (const { name } of unneeded) staying.add(name);
+  const outdated = own.filter(({ id, state }) => state !== 'no-manifest' && !kept.includes(id));
+  const locked = outdated.filter(({ id, state }) =>
+    staying.has(`${id}/${state === 'complete' ? MANIFEST_FILE : BACKUP_RUNNING_MARKER_FILE}`),
+  );
+  return {
+    kept,
+    ofOtherStores: [...foreign.keys()].reverse(),
+    deleted: outdated.filter((folder) => !locked.includes(folder)).map(({ id }) => id),
+    locked: locked.map(({ id }) => id),
+    deletedPoints: points.deletedCount - [...lockedPoints].filter((name) => name.endsWith('.point')).length,
+    freedBytes: sumBy([...unneeded, ...points.deletedFiles], (file) => (staying.has(file.name) ? 0 : file.sizeBytes)),
+  };
+}
+
+/** Lists the folders, or rejects if a backup may be running. */
+async function settledFolders(archive: BackupArchive, nowMs: number): Promise<BackupFolderListing[]> {
   const folders = await archive.folders();
   const running = folders.find(
     ({ state, files }) =>
@@ -65,28 +102,20 @@ export async function prune(archive: BackupArchive, options: PruneOptions): Prom
   }
   // A listing is not atomic, so it can miss both the manifest and the `running` marker of a backup that is just
   // finishing. List again, and continue only if nothing has changed.
-  if (namesIn(await archive.folders()) !== namesIn(folders)) {
-    throw new BackupError(
-      `the files in ${archive.target.location} are changing, so nothing was deleted: try again later`,
-    );
-  }
-  const foreign = isForAllStores ? new Map<string, string[]>() : await foreignBackups(archive, folders, plan);
-  const own = folders.filter(({ id }) => !foreign.has(id));
-  const kept = keptOf(own, keep);
-  const needed = new Set([...(await neededFiles(archive, folders, kept)), ...[...foreign.values()].flat()]);
-  const unneeded = folders.flatMap(({ files }) => files).filter(({ name }) => !needed.has(name));
-  const staying = isDryRun ? new Set<string>() : await deleteUnlessLocked(archive, unneeded);
-  const outdated = own.filter(({ id, state }) => state !== 'no-manifest' && !kept.includes(id));
-  const locked = outdated.filter(({ id, state }) =>
-    staying.has(`${id}/${state === 'complete' ? MANIFEST_FILE : BACKUP_RUNNING_MARKER_FILE}`),
+  if (namesIn(await archive.folders()) === namesIn(folders)) return folders;
+  throw new BackupError(`the files in ${archive.target.location} are changing, so nothing was deleted: try again later`);
+}
+
+/** Returns the names of the files that are locked. */
+async function deleteFiles(archive: BackupArchive, files: readonly BackupTargetFileInfo[]): Promise<Set<string>> {
+  const locked = new Set<string>();
+  await inParallel(files, FILES_AT_ONCE, ({ name }) =>
+    archive.target.delete(name).catch((error: unknown) => {
+      if (!(error instanceof LockedFile)) throw error;
+      locked.add(name);
+    }),
   );
-  return {
-    kept,
-    ofOtherStores: [...foreign.keys()].reverse(),
-    deleted: outdated.filter((folder) => !locked.includes(folder)).map(({ id }) => id),
-    locked: locked.map(({ id }) => id),
-    freedBytes: sumBy(unneeded, ({ name, sizeBytes }) => (staying.has(name) ? 0 : sizeBytes)),
-  };
+  return locked;
 }
 
 /** Deletes `files`, except those that are locked or that a locked backup needs. Returns the names of those kept. */
@@ -95,14 +124,9 @@ async function deleteUnlessLocked(
   files: readonly BackupTargetFileInfo[],
 ): Promise<Set<string>> {
   const staying = new Set<string>();
-  const deleteAll = (isDue: (file: string) => boolean): Promise<unknown> => {
+  const deleteAll = async (isDue: (file: string) => boolean): Promise<void> => {
     const due = files.filter(({ name }) => isDue(basename(name)) && !staying.has(name));
-    return inParallel(due, FILES_AT_ONCE, ({ name }) =>
-      archive.target.delete(name).catch((error: unknown) => {
-        if (!(error instanceof LockedFile)) throw error;
-        staying.add(name);
-      }),
-    );
+    for (const name of await deleteFiles(archive, due)) staying.add(name);
   };
   await deleteAll((file) => file === MANIFEST_FILE);
   for (const id of Array.from(staying, dirname)) {
@@ -154,10 +178,23 @@ async function foreignBackups(
 }
 
 /** If the newest finished backup has lost its manifest, it counts as kept, so that the loss is reported. */
-function keptOf(folders: readonly BackupFolderListing[], keep: number): string[] {
+function keptOf(
+  folders: readonly BackupFolderListing[],
+  history: PointHistory,
+  neededIds: ReadonlySet<string>,
+  { keep, nowMs, sparesCreated = false }: PruneOptions,
+): string[] {
   const finished = folders.filter(({ state }) => state !== 'unfinished');
-  const backups = finished.filter((folder) => folder.state === 'complete' || folder === finished.at(-1));
-  return backups.slice(-keep).map(({ id }) => id);
+  const ids = finished.filter((folder) => folder.state === 'complete' || folder === finished.at(-1)).map(({ id }) => id);
+  const followed = new Set(history.backups.flatMap(({ id, pointMs }) => (pointMs === undefined ? [] : [id])));
+  const created = ids.filter((id) => !followed.has(id));
+  const isIntact = (id: string): boolean => history.points.length === 0 || history.backups.some((one) => one.id === id);
+  const chosen =
+    typeof keep === 'number'
+      ? [...followed, ...created.slice(-keep)]
+      : [...ids.filter((id) => timeOfBackupId(id) >= nowMs - keep.forMs), ...(sparesCreated ? created.filter(isIntact) : [])];
+  const kept = new Set([...chosen, ...neededIds, ids.at(-1)]);
+  return ids.filter((id) => kept.has(id));
 }
 
 async function neededFiles(

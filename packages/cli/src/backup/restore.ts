@@ -36,6 +36,7 @@ export interface RestoreOptions {
 
 /** The field names are public. */
 export interface RestoreReport {
+  /** The backup that was restored, or that the recovery point builds on. */
   readonly id: string;
   /** The selected keys of the backup: the sum of the next three. */
   readonly keys: number;
@@ -182,7 +183,7 @@ export class BackupRestorer {
     if (backupMs === undefined || backupMs === this.#state.timeMs) return;
     if (!this.#occupied(plan).some((db) => databases.includes(db))) return;
     throw new BackupError(
-      `the unfinished restore in the target is of the backup from ${new Date(backupMs).toISOString()}, so nothing was restored: choose that backup with --id, or flush the target`,
+      `the unfinished restore in the target is of the backup from ${new Date(backupMs).toISOString()}, so nothing was restored: choose that backup with --id, or that recovery point with --at, or flush the target`,
     );
   }
 

@@ -10,6 +10,7 @@
  */
 import { randomInt } from 'node:crypto';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
+import { WrongStore } from './backup-error.ts';
 import type { Manifest } from './manifest.ts';
 
 const ID_BYTES = 6;
@@ -26,6 +27,22 @@ export function locationOwnerIdsForNextBackup(
   if (storeIds.includes(storeId)) return { storeId, originalStoreId };
   if (originalStoreId !== null && storeIds.includes(originalStoreId)) return claimLocationForStore(originalStoreId);
   return undefined;
+}
+
+/** Returns the ids for the next backup in a location, or throws if the store of `plan` may not add one. */
+export function requireOwnerIds(
+  location: string,
+  newest: Manifest | undefined,
+  plan: BackupPlan,
+  takesOver: boolean,
+): BackupLocationOwnerIds {
+  if (newest === undefined) return claimLocationForStore(plan.storeIds[0]);
+  const owner = locationOwnerIdsForNextBackup(newest, plan.storeIds);
+  if (takesOver) return claimLocationForStore(owner?.storeId ?? plan.storeIds[0]);
+  if (owner !== undefined) return owner;
+  throw new WrongStore(
+    `${wrongStoreMessage(location, newest, plan)}\nIf this store has lost its data, restore it first. If it replaces the other store, use --take-over once. Otherwise use another location`,
+  );
 }
 
 /** Claims a location for one store alone. A store without an id gets a new one. */

@@ -68,6 +68,13 @@ export class StoreToBackupCopier {
     return this.#plan;
   }
 
+  /** Like `run`, for a snapshot that the caller keeps. It cannot start again. */
+  async runOn({ shares }: JointSnapshotPlan): Promise<BackedUpPartition[]> {
+    const copy = await this.#copyAll(shares);
+    if (copy instanceof TransientBackupError) throw copy;
+    return copy;
+  }
+
   /** Returns the shares that have keys. */
   async run(): Promise<BackedUpPartition[]> {
     const { link } = this.#ports;

@@ -1,11 +1,13 @@
 /** The description of a backup that `torc backup` prints. The field names are public. */
 import { sumBy } from '../sum-by.ts';
-import { countWithNounText, renderTable, sizeCell } from '../table.ts';
+import { countWithNounText, renderTable, sizeCell, type TableRow } from '../table.ts';
 import type { BackupArchive } from './archive.ts';
 import { DamagedBackup } from './backup-error.ts';
 import { type Manifest, backupPartsOf } from './manifest.ts';
+import type { CoveredRange } from './points/history.ts';
 import type { RestoreReport } from './restore.ts';
 import { storeIdText } from './store-id.ts';
+import { spanText, timeText } from './times.ts';
 
 export interface BackupSummary
   extends Pick<Manifest, 'id' | 'base' | 'startedMs' | 'finishedMs' | 'hints' | 'unreachable'> {
@@ -79,6 +81,29 @@ export function backupListText(listed: readonly ListedBackup[]): string {
     };
   });
   return renderTable(rows);
+}
+
+/** `pendingCount` is the number of points after the last range, which no backup supports yet. */
+export function coveredRangesText(ranges: readonly CoveredRange[], pendingCount: number, nowMs: number): string {
+  const row = (state: string, fromMs: number, toMs: number, range?: CoveredRange): TableRow => ({
+    'RECOVERY POINTS': state,
+    FROM: timeText(fromMs),
+    TO: timeText(toMs),
+    LENGTH: spanText(toMs - fromMs),
+    POINTS: range?.points,
+    SIZE: sizeCell(range?.sizeBytes),
+  });
+  const rows = ranges.flatMap((range, index) => [
+    ...(index === 0 ? [] : [row('not covered', (ranges[index - 1] as CoveredRange).toMs, range.fromMs)]),
+    row('covered', range.fromMs, range.toMs, range),
+  ]);
+  const last = ranges.at(-1);
+  return [
+    ...(last === undefined ? [] : [renderTable(rows).trimEnd()]),
+    pendingCount > 0
+      ? `not covered: the newest ${countWithNounText(pendingCount, 'recovery point')}, whose backup or an earlier point is unfinished or missing`
+      : `the newest recovery point is ${spanText(nowMs - (last?.toMs ?? 0))} old; none is added while nothing changes`,
+  ].join('\n');
 }
 
 /** `name` is that of the restored state. */

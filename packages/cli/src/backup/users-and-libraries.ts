@@ -1,6 +1,6 @@
 /** Backs up and restores users and function libraries, with the commands that any client would use. */
 import { latin1Bytes, latin1Text } from '@torc/base/bytes';
-import type { FunctionLibrary } from './manifest.ts';
+import type { FunctionLibrary, Manifest } from './manifest.ts';
 import type { NodeConnections } from './node-connections.ts';
 
 /** The rules of the user `default` on a node whose users have never been configured. */
@@ -9,11 +9,16 @@ const UNCONFIGURED = /^user default on nopass (sanitize-payload )?~\* &\* \+@all
 /** Removes the rights of an unconfigured `default`. Unlike `reset`, these rules set no further flag. */
 const CLEARING = ['resetpass', 'resetkeys', 'resetchannels', '-@all'];
 
-export async function readUsers(link: NodeConnections): Promise<string[]> {
+export async function readUsersAndLibraries(link: NodeConnections): Promise<Pick<Manifest, 'users' | 'libraries'>> {
+  const [users, libraries] = await Promise.all([readUsers(link), readFunctionLibraries(link)]);
+  return { users, libraries };
+}
+
+async function readUsers(link: NodeConnections): Promise<string[]> {
   return ((await link.ask(['ACL', 'LIST'])) as Uint8Array[]).map((line) => latin1Text(line));
 }
 
-export async function readFunctionLibraries(link: NodeConnections): Promise<FunctionLibrary[]> {
+async function readFunctionLibraries(link: NodeConnections): Promise<FunctionLibrary[]> {
   const libraries = (await link.ask(['FUNCTION', 'LIST', 'WITHCODE'])) as unknown[][];
   return libraries.map((fields) => {
     const valueOf = (name: string): string => {

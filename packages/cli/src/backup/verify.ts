@@ -64,7 +64,7 @@ async function compareWithIndex(
   if (entryCount !== share.entryCount || (await reader.take()).length > 0) throw mismatch();
 }
 
-async function problemsOf(work: Promise<unknown>): Promise<string[]> {
+export async function problemsOf(work: Promise<unknown>): Promise<string[]> {
   try {
     await work;
     return [];

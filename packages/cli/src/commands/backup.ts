@@ -1,4 +1,4 @@
-/** `torc backup`: creates, lists, verifies, restores and prunes backups. */
+/** `torc backup`: creates, lists, verifies, restores and prunes backups and recovery points. */
 import { readFile } from 'node:fs/promises';
 import process from 'node:process';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
@@ -11,12 +11,18 @@ import { BackupCreator } from '../backup/create.ts';
 import { DirectoryTarget } from '../backup/directory-target.ts';
 import { EncryptedTarget, parseKeyFile } from '../backup/encrypted-target.ts';
 import { NodeConnections } from '../backup/node-connections.ts';
-import { prune } from '../backup/prune.ts';
-import { BackupRestorer } from '../backup/restore.ts';
-import type { Addressing } from '../backup/s3/settings.ts';
+import { prune, type PruneOptions } from '../backup/prune.ts';
+import { BackupRestorer, type RestoreOptions } from '../backup/restore.ts';
 import { stateOfBackup } from '../backup/stored-state.ts';
+import type { Addressing } from '../backup/s3/settings.ts';
+import { chooseState, openState } from '../backup/choose-state.ts';
+import { BackupFollower } from '../backup/points/follower.ts';
+import { PointHistory } from '../backup/points/history.ts';
+import { ScratchTarget } from '../backup/points/scratch-target.ts';
+import { findDamagedPoints } from '../backup/points/verify-points.ts';
+import { explainedTimeText, parseTime, spanText } from '../backup/times.ts';
 import {
-  undeliveredHintWarnings,
+  coveredRangesText, undeliveredHintWarnings,
   restoreReportText,
   listBackups,
   backupListText,
@@ -25,7 +31,7 @@ import {
 import type { BackupTarget } from '../backup/target.ts';
 import { findDamage } from '../backup/verify.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
-import { integerParser } from '../flags/flag-values.ts';
+import { parseDuration, parseInteger } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { EXIT_FAILED, runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
@@ -47,7 +53,9 @@ interface BackupFlags extends NodeConnectionFlags {
   readonly resume: boolean;
   readonly replace: boolean;
   readonly keepLayouts: boolean;
-  readonly keep?: number;
+  readonly at?: number;
+  readonly every?: number;
+  readonly keep?: PruneOptions['keep'];
   readonly dryRun: boolean;
   readonly allStores: boolean;
   readonly s3Addressing?: Addressing;
@@ -55,9 +63,12 @@ interface BackupFlags extends NodeConnectionFlags {
 
 type Action = (archive: BackupArchive, flags: BackupFlags, link: NodeConnections) => Promise<number>;
 
-const ACTIONS = { create, list, verify, restore, prune: pruneOld } as const satisfies Record<string, Action>;
+const ACTIONS = { create, follow, list, verify, restore, prune: pruneOld } as const satisfies Record<string, Action>;
 
 const S3_LOCATION = /^s3:\/\//i;
+
+const DEFAULT_INTERVAL_MS = 5000;
+const DEFAULT_KEEP_MS: number = 7 * 86_400_000;
 
 const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 
@@ -67,7 +78,17 @@ function actionOptions(): (readonly [Option, readonly string[]])[] {
   return [
     [flag('--full', 'copy everything, instead of the changes since the newest backup'), ['create']],
     [flag('--verify', 'read the backup back before it counts, and copy damaged parts again'), ['create']],
-    [flag('--take-over', 'make this store the owner of a location that belongs to another'), ['create']],
+    [flag('--take-over', 'make this store the owner of a location that belongs to another'), ['create', 'follow']],
+    [
+      new Option('--every <duration>', 'the interval between recovery points; defaults to 5s').argParser(parseInterval),
+      ['follow'],
+    ],
+    [
+      new Option('--at <time>', 'the last recovery point before this time, such as "10m ago" or 2027-01-09T14:30:05Z')
+        .argParser((text) => parseTime(text, Date.now()))
+        .conflicts('id'),
+      ['restore'],
+    ],
     [new Option('--id <id>', 'the backup to use; defaults to the newest'), ['verify', 'restore']],
     [
       new Option('--databases <list>', 'only these, such as 0 or 1,4-6, without users and functions').argParser(
@@ -80,17 +101,27 @@ function actionOptions(): (readonly [Option, readonly string[]])[] {
     [flag('--resume', 'accept a target that has keys, and keep them').conflicts('replace'), ['restore']],
     [flag('--replace', 'accept a target that has keys, and overwrite those that the backup has'), ['restore']],
     [flag('--keep-layouts', "do not shard or unshard the target's databases"), ['restore']],
-    [new Option('--keep <count>', 'the number of backups to keep').argParser(integerParser(1, 1_000_000)), ['prune']],
+    [new Option('--keep <time-or-count>', 'the time to keep restorable, such as 7d (the default of follow), or for prune a number of backups').argParser(parseKeep), ['follow', 'prune']],
     [flag('--all-stores', 'also count and delete the backups of other stores'), ['prune']],
     [flag('--dry-run', 'only show what would be done'), ['restore', 'prune']],
   ];
 }
 
+function parseInterval(text: string): number {
+  const intervalMs = parseDuration(text);
+  if (intervalMs < 100 || intervalMs > 60_000) throw new InvalidArgumentError('expected a duration from 100ms to 1m.');
+  return intervalMs;
+}
+
+function parseKeep(text: string): PruneOptions['keep'] {
+  return /[a-z]$/i.test(text) ? { forMs: parseDuration(text) } : parseInteger(text, 1, 1_000_000);
+}
+
 export function backupCommand(): Command {
   const command = new Command('backup')
-    .summary('create, list, verify, restore or prune backups')
+    .summary('back up once or continuously, and restore')
     .description(
-      'Back up a node or a ring while it serves, and restore the backup into a node or a ring of any size. A backup stores only the changes since the newest one in its location, and can be restored by itself.',
+      'Back up a node or a ring while it serves, and restore the backup into a node or a ring of any size. A backup stores only the changes since the newest one in its location, and can be restored by itself. The action follow keeps running, and adds a recovery point every few seconds.',
     )
     .addArgument(new Argument('<action>').choices(Object.keys(ACTIONS)))
     .argument('<location>', 'a directory, or s3://bucket/prefix')
@@ -126,6 +157,7 @@ export function backupCommand(): Command {
   return command.action((action: keyof typeof ACTIONS, location: string, flags: BackupFlags) => {
     for (const [{ long = '' }, actions] of options)
       restrictFlags(command, [long], actions.includes(action), `torc backup ${actions.join(' and ')}`);
+    restrictFlags(command, ['--json'], action !== 'follow', 'the other actions');
     restrictFlags(command, ['--s3-addressing'], S3_LOCATION.test(location), 'a location such as s3://bucket/prefix');
     return runAndPrintExpectedErrors(() => run(ACTIONS[action], location, flags));
   });
@@ -174,60 +206,87 @@ async function create(archive: BackupArchive, flags: BackupFlags, link: NodeConn
   return Object.keys(hints).length > 0 ? EXIT_FAILED : 0;
 }
 
+async function follow(archive: BackupArchive, flags: BackupFlags, link: NodeConnections): Promise<number> {
+  const { every: intervalMs = DEFAULT_INTERVAL_MS, keep = { forMs: DEFAULT_KEEP_MS }, takeOver: takesOver } = flags;
+  if (typeof keep === 'number') throw new InvalidArgumentError(`follow keeps a time: add a unit, such as --keep ${keep}d`);
+  const report = (line: string): void => void process.stdout.write(`${printable(line)}\n`);
+  const follower = new BackupFollower(link, archive, { intervalMs, keepMs: keep.forMs, takesOver, report, warn });
+  const stop = (): void => {
+    for (const signal of SIGNALS) process.off(signal, stop);
+    follower.stop();
+    archive.target.hurry?.('stopped by a signal');
+  };
+  for (const signal of SIGNALS) process.on(signal, stop);
+  report(`following into ${archive.target.location}: a recovery point every ${intervalMs / 1000}s, kept for ${spanText(keep.forMs)}`);
+  await follower.run();
+  return 0;
+}
+
 async function list(archive: BackupArchive, flags: BackupFlags): Promise<number> {
-  const backups = await listBackups(archive);
-  printReport(
-    flags,
-    { backups },
-    backups.length === 0 ? `there is no backup in ${archive.target.location}` : backupListText(backups),
-  );
+  const [backups, { points, restorable, ranges: covered }] = [await listBackups(archive), await PointHistory.read(archive)];
+  const pendingCount = points.filter(({ timeMs }) => timeMs > (restorable.at(-1)?.timeMs ?? 0)).length;
+  const texts = [
+    backups.length === 0 ? `there is no backup in ${archive.target.location}` : backupListText(backups).trimEnd(),
+    ...(points.length === 0 ? [] : [coveredRangesText(covered, pendingCount, Date.now())]),
+  ];
+  printReport(flags, { backups, covered }, texts.join('\n\n'));
   return backups.some(({ state }) => state === 'damaged') ? EXIT_FAILED : 0;
 }
 
 async function verify(archive: BackupArchive, flags: BackupFlags): Promise<number> {
   const manifest = await archive.choose(flags.id);
   const summary = backupSummaryOf(manifest);
-  const problems = await withProgress('verifying', manifest.shares, (add) => findDamage(archive, manifest.shares, add));
-  const verdict = problems.length === 0 ? `intact: ${countWithNounText(summary.keys, 'key')}` : 'damaged';
-  printReport(flags, { ...summary, problems }, [...problems, `the backup ${manifest.id} is ${verdict}`].join('\n'));
-  return problems.length === 0 ? 0 : EXIT_FAILED;
+  const own = await withProgress('verifying', summary.dataBytes, (add) => findDamage(archive, manifest.shares, add));
+  const verdicts = [`the backup ${manifest.id} is ${own.length === 0 ? `intact: ${countWithNounText(summary.keys, 'key')}` : 'damaged'}`];
+  const problems = new Set(own);
+  const history = flags.id === undefined ? await PointHistory.read(archive) : undefined;
+  if (history !== undefined && history.points.length > 0) {
+    const totalBytes = sumBy(history.points, ({ sizeBytes }) => sizeBytes);
+    const found = await withProgress('verifying points', totalBytes, (add) => findDamagedPoints(archive, history, add));
+    for (const problem of found) problems.add(problem);
+    const count = countWithNounText(history.restorable.length, 'point');
+    verdicts.push(`the recovery points are ${found.length === 0 ? `intact: ${count}` : 'damaged'}`);
+  }
+  printReport(flags, { ...summary, problems: [...problems] }, [...problems, ...verdicts].join('\n'));
+  return problems.size === 0 ? 0 : EXIT_FAILED;
 }
 
 async function restore(archive: BackupArchive, flags: BackupFlags, link: NodeConnections): Promise<number> {
-  const manifest = await archive.choose(flags.id);
-  const state = stateOfBackup(archive, manifest);
-  const databases = flags.databases === undefined ? undefined : parseDatabaseList(flags.databases);
-  const restoration = new BackupRestorer(link, state, {
-    databases,
+  if (flags.at !== undefined) warn(`--at is ${explainedTimeText(flags.at, Date.now())}`);
+  const choice = await chooseState(archive, flags.id, flags.at);
+  const options: RestoreOptions = {
+    databases: flags.databases === undefined ? undefined : parseDatabaseList(flags.databases),
     prefix: flags.prefix === undefined ? undefined : Buffer.from(flags.prefix),
     existing: flags.replace ? 'replace' : flags.resume ? 'keep' : 'refuse',
     keepsLayouts: flags.keepLayouts,
     addsUsers: flags.users,
-  });
-  await restoration.check();
-  const needed = manifest.shares.filter(({ keys }) => databases?.some((db) => db in keys) ?? true);
-  const problems = await withProgress('verifying', needed, (add) => findDamage(archive, needed, add));
-  if (problems.length > 0) {
-    const advice = `The backup ${manifest.id} is damaged, so nothing was restored. Choose another with --id`;
-    throw new BackupError([...problems, advice].join('\n'));
-  }
+  };
+  // An unsuitable target is refused before the long verification. `write` checks it again.
+  const pointMs = choice.lineage?.points.at(-1)?.timeMs;
+  const outline = stateOfBackup(archive, choice.manifest);
+  await new BackupRestorer(link, { ...outline, timeMs: pointMs ?? outline.timeMs }, options).check();
+  await using scratch = new ScratchTarget();
+  const state = await openState(archive, scratch, choice, options.databases, withProgress);
+  const restoration = new BackupRestorer(link, state, options);
+  const totalBytes = sumBy(restoration.shares, ({ dataBytes }) => dataBytes);
   cancelOnSignal(link, archive.target);
   const report = await (flags.dryRun
-    ? withProgress('counting', restoration.shares, (add) => restoration.preview(add))
-    : withProgress('restoring', restoration.shares, (add) => restoration.write(add)));
-  printReport(flags, report, restoreReportText(state.name, report, flags.dryRun));
-  for (const warning of [...report.problems, ...report.notes, ...undeliveredHintWarnings(manifest)]) warn(warning);
+    ? withProgress('counting', totalBytes, (add) => restoration.preview(add))
+    : withProgress('restoring', totalBytes, (add) => restoration.write(add)));
+  printReport(flags, { ...report, pointMs }, restoreReportText(state.name, report, flags.dryRun));
+  for (const warning of [...report.problems, ...report.notes, ...choice.warnings]) warn(warning);
   return report.problems.length === 0 ? 0 : EXIT_FAILED;
 }
 
 async function pruneOld(archive: BackupArchive, flags: BackupFlags, link: NodeConnections): Promise<number> {
   const { keep, dryRun: isDryRun, allStores: isForAllStores } = flags;
-  if (keep === undefined) throw new InvalidArgumentError('say how many backups to keep, such as --keep 7');
+  if (keep === undefined) throw new InvalidArgumentError('say how many backups to keep, such as --keep 7, or for how long, such as --keep 7d');
   const plan = isForAllStores ? undefined : await planIfAnswered(link);
   const report = await prune(archive, { keep, isDryRun, isForAllStores, plan, nowMs: Date.now() });
   const verb = isDryRun ? 'would delete' : 'deleted';
+  const points = report.deletedPoints > 0 ? [`${verb} ${countWithNounText(report.deletedPoints, 'recovery point')}`] : [];
   const total = `${verb} ${sizeText(report.freedBytes)}, keeping ${countWithNounText(report.kept.length, 'backup')}`;
-  printReport(flags, report, [...report.deleted.map((id) => `${verb} ${id}`), total].join('\n'));
+  printReport(flags, report, [...report.deleted.map((id) => `${verb} ${id}`), ...points, total].join('\n'));
   const otherCount = report.ofOtherStores.length;
   if (otherCount > 0)
     warn(`kept ${countWithNounText(otherCount, 'backup')} of other stores: --all-stores includes them`);
@@ -265,10 +324,10 @@ function cancelOnSignal(link: NodeConnections, target: BackupTarget): void {
 
 function withProgress<T>(
   label: string,
-  shares: readonly { readonly dataBytes: number }[],
+  totalBytes: number,
   work: (add: (sizeBytes: number) => void) => Promise<T>,
 ): Promise<T> {
-  const state = { doneBytes: 0, totalBytes: sumBy(shares, ({ dataBytes }) => dataBytes) };
+  const state = { doneBytes: 0, totalBytes };
   const line = showProgress(label, () => state);
   return work((sizeBytes) => (state.doneBytes += sizeBytes)).finally(() => line.end());
 }

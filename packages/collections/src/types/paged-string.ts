@@ -188,6 +188,15 @@ export class PagedStringAssembler {
   }
 }
 
+/** Returns the bytes of the string that a page stands for, with their zeros, and their offset. */
+export function expandStringPage(head: Uint8Array, number: number, content: Uint8Array): [number, Uint8Array] {
+  const pageBytes = dataViewOf(head).getUint16(PAGE_SIZE_AT, true);
+  const offset = (number - 1) * pageBytes;
+  const part = ByteRange.of(new Uint8Array(Math.max(0, Math.min(pageBytes, pagedStringLength(head, 0) - offset))));
+  copySparseBytes(checkedPage(ByteRange.of(content), number), DATA_AT, [0, part.end], part.words, 0);
+  return [offset, part.bytes];
+}
+
 function checkedPage(page: ByteRange, number: number): ByteRange {
   if (page.length >= PAGE_HEADER_BYTES && page.bytes[page.start] === OVERFLOW_PAGE_KIND) return page;
   throw new DamagedCollectionError(`page ${number} is not a part of a string`);

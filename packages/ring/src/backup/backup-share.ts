@@ -17,6 +17,10 @@ export function backupShareOf(partitions: Partitions, partition: number): Backup
   return { databases: databases.sort((a, b) => a - b), first, last: first + width - 1 };
 }
 
+export function shareContains({ databases, first, last }: BackupShare, db: number, position: number): boolean {
+  return first <= position && position <= last && databases.includes(db);
+}
+
 /** Equal shares have equal names. */
 export function backupShareName({ databases, first, last }: BackupShare): string {
   return `${databases.join()}:${first}-${last}`;

@@ -4,7 +4,7 @@
  */
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import type { Snapshot } from '@torc/storage/read/snapshot';
-import type { BackupShare } from './backup-share.ts';
+import { type BackupShare, shareContains } from './backup-share.ts';
 
 /** These limits are published in `docs/reference/limits.md`. */
 export const BACKUP_IDLE_TIMEOUT_MS = 60_000;
@@ -14,12 +14,20 @@ export const MAX_JOINT_SNAPSHOTS = 8;
 export interface PinnedShare {
   readonly share: BackupShare;
   readonly snapshot: Snapshot;
+  /** When the snapshot was taken, in ms since 1970. */
+  readonly takenMs: number;
   release(): void;
+}
+
+/** Like `PinnedShare`, for all shares that this node has in one joint snapshot. */
+export interface PinnedShares extends Omit<PinnedShare, 'share'> {
+  readonly shares: readonly BackupShare[];
 }
 
 interface HeldSnapshot {
   readonly snapshot: Snapshot;
   readonly shares: readonly BackupShare[];
+  readonly takenMs: number;
   /** The readers, plus one until it is freed. */
   references: number;
   isUsed: boolean;
@@ -51,7 +59,7 @@ export class HeldSnapshots {
   }
 
   add(id: string, snapshot: Snapshot, shares: readonly BackupShare[]): void {
-    const held = { snapshot, shares, references: 1, isUsed: false };
+    const held = { snapshot, shares, takenMs: this.#clock.wallMs(), references: 1, isUsed: false };
     this.#held.set(id, held);
     this.#restartIdleTimer(id, held);
   }
@@ -67,14 +75,16 @@ export class HeldSnapshots {
 
   /** Returns the share that contains a position of a database, if the snapshot has it. */
   pin(id: string, db: number, position: number): PinnedShare | undefined {
+    const share = this.#held.get(id)?.shares.find((one) => shareContains(one, db, position));
+    return share && { share, ...(this.pinAll(id) as PinnedShares) };
+  }
+
+  pinAll(id: string): PinnedShares | undefined {
     const held = this.#held.get(id);
-    const share = held?.shares.find(
-      ({ databases, first, last }) => databases.includes(db) && first <= position && position <= last,
-    );
-    if (held === undefined || share === undefined) return undefined;
+    if (held === undefined) return undefined;
     this.keepAlive(id);
     held.references += 1;
-    return { share, snapshot: held.snapshot, release: () => release(held) };
+    return { shares: held.shares, snapshot: held.snapshot, takenMs: held.takenMs, release: () => release(held) };
   }
 
   free(id: string): void {

@@ -33,7 +33,14 @@ export const SNAPSHOT_SUBCOMMANDS: Readonly<Record<'snapshot' | 'keep' | 'close'
     summary: 'Takes a joint snapshot of all partitions, and returns the node and the id of each part, as JSON.',
     complexity: 'O(P) with P partitions',
     syntax: '[TLS]',
-    run: ({ reply }) => reply.error('ERR only a ring takes joint snapshots'),
+    run(call): void {
+      if (isTlsMisspelt(call)) return call.reply.error(SYNTAX_ERROR);
+      if (memberOf(call.node) !== undefined) return call.reply.error(`${TRY_AGAIN_ERROR_CODE} the node is joining a ring`);
+      const [share, snapshot] = [backupPartitionOf(call.node, 0), randomUUID()];
+      call.server.backups.snapshots.hold(snapshot, share);
+      call.waitForAll();
+      jsonOrErrorReply({ shares: [{ ...share, snapshot }], pauseMs: 0 })(call.reply);
+    },
     async onRing(call, _, host) {
       if (isTlsMisspelt(call)) return renderError(SYNTAX_ERROR);
       try {
@@ -49,7 +56,7 @@ export const SNAPSHOT_SUBCOMMANDS: Readonly<Record<'snapshot' | 'keep' | 'close'
     syntax: `${POSITION_SYNTAX} snapshot`,
     ...atSnapshot(),
     run(call): void {
-      if (heldSnapshotsOf(call)?.keepAlive(snapshotId(call)) === true) call.reply.ok();
+      if (heldSnapshotsOf(call).keepAlive(snapshotId(call))) call.reply.ok();
       else call.reply.error(SNAPSHOT_GONE_ERROR);
     },
   },
@@ -59,7 +66,7 @@ export const SNAPSHOT_SUBCOMMANDS: Readonly<Record<'snapshot' | 'keep' | 'close'
     ...atSnapshot(),
     run(call): void {
       call.server.backups.snapshots.close(snapshotId(call));
-      heldSnapshotsOf(call)?.free(snapshotId(call));
+      heldSnapshotsOf(call).free(snapshotId(call));
       call.reply.ok();
     },
   },
@@ -113,12 +120,12 @@ export function atLeader(): Partial<ServerSubcommand> {
 export function atSnapshot(): Partial<ServerSubcommand> {
   const isForwarded = (call: Call): boolean =>
     !(call as ServerCommandCall).server.backups.snapshots.has(snapshotId(call)) &&
-    heldSnapshotsOf(call)?.has(snapshotId(call)) !== true;
+    !heldSnapshotsOf(call).has(snapshotId(call));
   return { ...atLeader(), isForwarded };
 }
 
-function heldSnapshotsOf({ node }: Call): HeldSnapshots | undefined {
-  return memberOf(node)?.transactions.heldSnapshots;
+function heldSnapshotsOf(call: Call): HeldSnapshots {
+  return (call as ServerCommandCall).server.backups.snapshots.held;
 }
 
 function isTlsMisspelt(call: Call): boolean {
@@ -129,8 +136,8 @@ function wantsTls(call: Call): boolean {
   return call.args.count > 2 && call.isWord(2, 'tls');
 }
 
-export function snapshotId(call: Call): string {
-  return call.text(4, SNAPSHOT_ID_CHARS);
+export function snapshotId(call: Call, arg = 4): string {
+  return call.text(arg, SNAPSHOT_ID_CHARS);
 }
 
 /** Returns an empty key at the position that the arguments name, or no key if they are invalid. */

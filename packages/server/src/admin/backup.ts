@@ -14,7 +14,7 @@ import { renderError } from '@torc/commands/render';
 import { restoreIndex } from '@torc/commands/search/index-commands';
 import { memberOf } from '@torc/control/member';
 import { EngineKey } from '@torc/storage/key';
-import { STATE_LAST_BACKUP_MS, STATE_STORE_ID } from '@torc/storage/state-variable-ids';
+import { STATE_LAST_BACKUP_MS, STATE_LAST_RECOVERY_POINT_MS, STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import { backupPartitionName } from '../backup/backup-partition.ts';
 import { BackupEntryBatch } from '../backup/batch.ts';
 import { RESTORE_MODES, RestoredEntryWriter } from '../backup/entry-writer.ts';
@@ -70,6 +70,20 @@ export const torcBackupCommand: ServerContainerCommand = {
         call.reply.value([id, backupPartitionName(share)]);
       },
     },
+    changes: {
+      since: '0.7.0',
+      summary:
+        'Like SHARE, for the keys of these entries. A collection that is also in the earlier snapshot becomes a patch.',
+      complexity: 'O(N)',
+      syntax: `${POSITION_SYNTAX} snapshot earlier entries`,
+      ...atSnapshot(),
+      run(call): void {
+        const [id, keys] = [randomUUID(), keysNamedBy(call, 6)];
+        if (keys.length === 0) return call.reply.error('ERR invalid backup entries: expected some keys');
+        call.server.backups.snapshots.openChanges(id, snapshotId(call), snapshotId(call, 5), keys);
+        call.reply.value(id);
+      },
+    },
     keep: { ...SNAPSHOT_SUBCOMMANDS.keep, since: '0.4.0' },
     open: {
       summary: 'Takes a snapshot of a standalone node, and returns its id and its key range once it is durable.',
@@ -115,6 +129,18 @@ export const torcBackupCommand: ServerContainerCommand = {
       run(call): void {
         requireCluster(call, 2);
         setState(call, STATE_LAST_BACKUP_MS, Math.floor(call.node.wallMs()));
+        call.reply.ok();
+      },
+    },
+    point: {
+      since: '0.7.0',
+      summary: 'Records on this node that the state of this many ms ago can be restored from a recovery point.',
+      syntax: 'age:integer [cluster-id]',
+      run(call): void {
+        const [ageMs = -1, nowMs] = [call.integer(2), Math.floor(call.node.wallMs())];
+        if (ageMs < 0 || ageMs > nowMs) return call.reply.error(SYNTAX_ERROR);
+        requireCluster(call, 3);
+        setState(call, STATE_LAST_RECOVERY_POINT_MS, nowMs - ageMs);
         call.reply.ok();
       },
     },

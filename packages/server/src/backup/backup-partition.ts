@@ -4,7 +4,7 @@ import { memberOf } from '@torc/control/member';
 import type { TorcNode } from '@torc/node/node';
 import { HASH_RING_POSITION_COUNT } from './digest-list.ts';
 
-export { backupShareName as backupPartitionName } from '@torc/ring/backup/backup-share';
+export { backupShareName as backupPartitionName, shareContains } from '@torc/ring/backup/backup-share';
 
 export type BackupPartition = BackupShare;
 

@@ -1,5 +1,6 @@
 /**
- * Reads the live keys of a backup partition from a snapshot, as batches of entries.
+ * Reads the live keys of a backup partition from a snapshot, as batches of entries. For a recovery point,
+ * it reads only the keys that are named.
  *
  * 1. Tombstones and expired values are omitted, and so are pages that no live head names.
  * 2. A head and its pages come from the same snapshot, so they form a valid collection.
@@ -7,10 +8,13 @@
  * 3. A batch is limited in bytes and in records visited, so it may be empty without being the last.
  * 4. Reading is paced as background work of the kind `backup`.
  */
+import { isDeepStrictEqual } from 'node:util';
 import type { BufferPool } from '@torc/base/buffer-pool';
+import { writeU32 } from '@torc/base/bytes';
 import { hash32 } from '@torc/base/hash';
 import { liveSiblings } from '@torc/base/record/visibility';
 import {
+  readHighestVersionVectorStamp,
   siblingCount,
   winningSiblingExpiresAtMs,
   winningSiblingIsLive,
@@ -21,7 +25,7 @@ import {
 import { COLLECTION_PAGE_VALUE_TYPE, PAGED_STRING, STRING } from '@torc/base/record/value-type';
 import { readCollectionId } from '@torc/collections/pages/head';
 import { type CollectionId, COLLECTION_OWNER_KEY_PAGE_NUMBER } from '@torc/collections/pages/page-store';
-import { PagedStringAssembler } from '@torc/collections/types/paged-string';
+import { expandStringPage, PagedStringAssembler, pagedStringLength } from '@torc/collections/types/paged-string';
 import type { TorcNode } from '@torc/node/node';
 import type { PacedSlices } from '@torc/node/pacing/background-work-pacer';
 import {
@@ -30,7 +34,9 @@ import {
   pageNumberOfKey,
   PageKey,
 } from '@torc/node/store/collections/page-key';
-import { keyRangeOfRingPositions } from '@torc/storage/key';
+import { encodeKey, type EngineKey, type KeyRange, keyRangeOfRingPositions } from '@torc/storage/key';
+import type { PinnedShares } from '@torc/ring/backup/held-snapshots';
+import { MAX_CLOCK_SKEW_MS } from '@torc/node/time/hybrid-timestamp-source';
 import { RecordWalk } from '@torc/node/store/record-walk';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
 import type { Snapshot } from '@torc/storage/read/snapshot';
@@ -38,13 +44,17 @@ import { BackupEntryBatch, BACKUP_BATCH_BYTES, type BackupKeyLocation } from './
 import { keyHash } from './digest-list.ts';
 import {
   type BackupEntry,
+  DELETED_MARK_KIND,
   NO_BYTES,
   entryKindOf,
   PAGED_COLLECTION_ENTRY_KIND,
+  PATCHED_MARK_KIND,
+  REPLACED_MARK_KIND,
   SIBLINGS_ENTRY_KIND,
   encodeSiblings,
 } from './entry.ts';
-import type { BackupPartition } from './backup-partition.ts';
+import { type BackupPartition, shareContains } from './backup-partition.ts';
+import { SnapshotLookups, valueAt } from './snapshot-lookups.ts';
 
 /** Each record that is visited counts as this many bytes besides its entry. */
 const RECORD_COST_BYTES = 64;
@@ -53,6 +63,9 @@ const RECORD_COST_BYTES = 64;
  * the entries by which the slices overshoot.
  */
 const SLICE_BYTES: number = 120 * 1024;
+
+/** A key that is looked up by itself counts as this many records. */
+const LOOKUP_COST_RECORDS = 4;
 
 type Batches = AsyncGenerator<BackupEntryBatch, void, void>;
 
@@ -69,13 +82,16 @@ export class BatchReader {
   #recordCount = 0;
   #pauseAtBytes = SLICE_BYTES;
 
-  /** Values count as expired by the time of this call, as far as another member's clock confirms it. */
-  constructor(node: TorcNode, snapshot: Snapshot, pool: BufferPool) {
+  /**
+   * Values count as expired by the time of the snapshot, as far as another member's clock confirms it. A later time
+   * would omit a collection whose expiry has been extended since, and which a recovery point has patched.
+   */
+  constructor(node: TorcNode, { snapshot, takenMs }: Pick<PinnedShares, 'snapshot' | 'takenMs'>, pool: BufferPool) {
     this.#node = node;
     this.#snapshot = snapshot;
     this.#pool = pool;
     this.#slices = node.pacer.slicesOf('backup');
-    this.#wallMs = node.wallMs();
+    this.#wallMs = Math.min(takenMs, node.wallMs());
     const { blocks, compressor } = node.engine.parts;
     this.#keyBlocks = new ScanBlockSource(blocks, compressor);
     this.#pageBlocks = new ScanBlockSource(blocks, compressor);
@@ -87,7 +103,7 @@ export class BatchReader {
     this.#wallMs = await this.#node.confirmTime(this.#wallMs);
     await this.#slices.next();
     for (const db of databases) {
-      const keepsSiblings = this.#node.buckets.some((one) => one.db === db && one.conflict === 'siblings');
+      const keepsSiblings = this.#node.keepsSiblings(db);
       const walk = new RecordWalk(
         this.#node.engine,
         this.#snapshot,
@@ -102,6 +118,71 @@ export class BatchReader {
     this.#slices.end();
     this.#batch.isLast = true;
     yield this.#batch;
+  }
+
+  /**
+   * Like `batches`, for these keys, each after its mark. The reader must already have the state of `earlier`, because a
+   * collection that is also in that snapshot becomes a patch.
+   */
+  async *changes(keys: readonly EngineKey[], earlier: PinnedShares | undefined): Batches {
+    const { engine } = this.#node;
+    this.#wallMs = await this.#node.confirmTime(this.#wallMs);
+    await this.#slices.next();
+    const lookups = new SnapshotLookups(engine, this.#snapshot);
+    const before = earlier && new SnapshotLookups(engine, earlier.snapshot);
+    for (const { bucket: db, position, bytes, start, end } of keys) {
+      const key = bytes.subarray(start, end);
+      const encoded = encodeKey(db, position, key);
+      const walk = await lookups.find(encoded);
+      const [id, keepsSiblings] = [walk && pagedIdAt(walk, this.#wallMs), this.#node.keepsSiblings(db)];
+      const number = walk === undefined ? 0 : readHighestVersionVectorStamp(walk.recordBytes, walk.recordStart);
+      const mark = (kind: number): void => this.#add({ kind, number, key, value: NO_BYTES }, { db, position, hash: 0 }, 0);
+      const mayPatch = id && !keepsSiblings && earlier?.shares.some((share) => shareContains(share, db, position));
+      if (walk === undefined || !this.#isLive(walk, keepsSiblings)) mark(DELETED_MARK_KIND);
+      else if (mayPatch && before && (await this.#hadCollection(before, encoded, id))) {
+        mark(PATCHED_MARK_KIND);
+        yield* this.#addPatch(walk, lookups.pagesChangedSince(before, pageRangeOf(db, id)));
+      } else {
+        mark(REPLACED_MARK_KIND);
+        if (!this.#addUnlessPaged(walk, keepsSiblings)) yield* this.#addPaged(walk);
+      }
+      if (this.#countRecord(LOOKUP_COST_RECORDS)) yield* this.#pause();
+    }
+    this.#slices.end();
+    this.#batch.isLast = true;
+    yield this.#batch;
+  }
+
+  #isLive(walk: RecordWalk, keepsSiblings: boolean): boolean {
+    return keepsSiblings && siblingCount(walk.recordBytes, walk.recordStart) > 1
+      ? liveSiblings(walk.record(), 'siblings', this.#wallMs).length > 0
+      : winningSiblingIsLive(walk.recordBytes, walk.recordStart, this.#wallMs);
+  }
+
+  /** A collection near its expiry does not count, because a node with another clock may have omitted it. */
+  async #hadCollection(before: SnapshotLookups, key: Uint8Array, id: CollectionId): Promise<boolean> {
+    const walk = await before.find(key);
+    return walk !== undefined && isDeepStrictEqual(pagedIdAt(walk, this.#wallMs + MAX_CLOCK_SKEW_MS), id);
+  }
+
+  /** The pages of a string are numbered by their offsets, and its last entry has only its length. */
+  async *#addPatch(heads: RecordWalk, pages: ReturnType<SnapshotLookups['pagesChangedSince']>): Batches {
+    const { recordBytes, recordStart } = heads;
+    const [key, head, owner] = [Uint8Array.from(keyAt(heads)), Uint8Array.from(valueAt(heads)), ownerAt(heads)];
+    const type = winningSiblingType(recordBytes, recordStart);
+    const last = { kind: entryKindOf(type), number: winningSiblingExpiresAtMs(recordBytes, recordStart), key };
+    for await (const page of pages) {
+      if (page !== undefined) {
+        const [number, value] =
+          type === PAGED_STRING ? expandStringPage(head, page.number, page.content) : [page.number, page.content];
+        this.#add({ kind: COLLECTION_PAGE_VALUE_TYPE, number, key: NO_BYTES, value }, owner, 0);
+      }
+      if (this.#countRecord(page === undefined ? 1 : 2 * LOOKUP_COST_RECORDS)) yield* this.#pause();
+    }
+    if (type !== PAGED_STRING) return this.#add({ ...last, value: head }, owner, 0);
+    const length = new Uint8Array(4);
+    writeU32(length, 0, pagedStringLength(head, 0));
+    this.#add({ ...last, kind: STRING, value: length }, owner, 0);
   }
 
   /** Nearly every record takes this path, so it copies from the cursor without creating an `BackupEntry`. */
@@ -148,12 +229,7 @@ export class BatchReader {
     const string = head.kind === PAGED_STRING ? new PagedStringAssembler(value) : undefined;
     if (string === undefined)
       this.#add({ kind: PAGED_COLLECTION_ENTRY_KIND, number: 0, key, value: NO_BYTES }, owner, 0);
-    const firstPage = new PageKey().aim(
-      owner.db,
-      readCollectionId(value, 0) as CollectionId,
-      COLLECTION_OWNER_KEY_PAGE_NUMBER + 1,
-    );
-    const pages = { from: encodedPageKey(firstPage), to: keyAfterCollectionPages(firstPage) };
+    const pages = pageRangeOf(owner.db, readCollectionId(value, 0) as CollectionId);
     const walk = new RecordWalk(this.#node.engine, this.#snapshot, pages, this.#pageBlocks);
     for (let more = await walk.begin(); more; more = walk.nextNow() ?? (await walk.next())) {
       if (winningSiblingType(walk.recordBytes, walk.recordStart) === COLLECTION_PAGE_VALUE_TYPE) {
@@ -186,8 +262,8 @@ export class BatchReader {
   }
 
   /** Returns whether a pause is due. */
-  #countRecord(): boolean {
-    this.#recordCount += 1;
+  #countRecord(count = 1): boolean {
+    this.#recordCount += count;
     return this.#workBytes >= this.#pauseAtBytes;
   }
 
@@ -207,9 +283,17 @@ function keyAt({ key }: RecordWalk): Uint8Array {
   return key.bytes.subarray(key.start, key.end);
 }
 
-function valueAt({ recordBytes, recordStart }: RecordWalk): Uint8Array {
-  const start = winningSiblingValueOffset(recordBytes, recordStart);
-  return recordBytes.subarray(start, start + winningSiblingValueLength(recordBytes, recordStart));
+/** Returns the id of the collection or paged string at the walk, if it is live and has pages. */
+function pagedIdAt(walk: RecordWalk, wallMs: number): CollectionId | undefined {
+  const { recordBytes, recordStart } = walk;
+  if (!winningSiblingIsLive(recordBytes, recordStart, wallMs)) return undefined;
+  return winningSiblingType(recordBytes, recordStart) === STRING ? undefined : readCollectionId(valueAt(walk), 0);
+}
+
+/** The range of a collection's pages, without its owner page. */
+function pageRangeOf(db: number, id: CollectionId): KeyRange {
+  const firstPage = new PageKey().aim(db, id, COLLECTION_OWNER_KEY_PAGE_NUMBER + 1);
+  return { from: encodedPageKey(firstPage), to: keyAfterCollectionPages(firstPage) };
 }
 
 function ownerAt({ key }: RecordWalk): BackupKeyLocation {

@@ -32,6 +32,7 @@ import { holdReplyUntilReadValueCommits } from '@torc/commands/key-access';
 import {
   type BackupEntry,
   collectionTypeOf,
+  isMark,
   PAGED_COLLECTION_ENTRY_KIND,
   readSiblings,
   SIBLINGS_ENTRY_KIND,
@@ -85,6 +86,7 @@ export class RestoredEntryWriter {
     if (entries.some((entry) => collectionTypeOf(entry) === JSON_DOCUMENT)) requireJsonFormat(this.#call);
     for (const entry of entries) {
       this.#call.keyspace.requireSizes(entry.key.length, 0);
+      if (isMark(entry.kind)) throw new CodecError('unknown kind of entry');
       if (entry.kind === PAGED_COLLECTION_ENTRY_KIND) this.#beginPages(entry);
       else if (entry.kind === COLLECTION_PAGE_VALUE_TYPE) this.#writePage(entry);
       else this.#writeKey(entry);

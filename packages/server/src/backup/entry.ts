@@ -24,6 +24,14 @@ export const SIBLINGS_ENTRY_KIND = 8;
 const JSON_ENTRY_KIND = 9;
 
 /**
+ * In a recovery point, each key begins with a *mark*, whose number is the stamp of its last write. A deleted key has
+ * only that. A replaced one continues with its entries, and a patched one with its changed pages and its head.
+ */
+export const DELETED_MARK_KIND = 10;
+export const REPLACED_MARK_KIND = 11;
+export const PATCHED_MARK_KIND = 12;
+
+/**
  * A node restores a batch in one turn. These limits, which `docs/reference/limits.md` publishes, are well above the
  * batches of `torc backup restore`. The last entry of a batch does not count towards its bytes.
  */
@@ -59,7 +67,11 @@ export function collectionTypeOf({ kind }: BackupEntry): CollectionType {
 
 /** Whether an entry of this kind is the last one of its key. */
 export function isLastBackupEntryOfKey(kind: number): boolean {
-  return kind !== PAGED_COLLECTION_ENTRY_KIND && kind !== COLLECTION_PAGE_VALUE_TYPE;
+  return kind !== PAGED_COLLECTION_ENTRY_KIND && kind !== COLLECTION_PAGE_VALUE_TYPE && kind <= DELETED_MARK_KIND;
+}
+
+export function isMark(kind: number): boolean {
+  return kind >= DELETED_MARK_KIND;
 }
 
 export function writeEntry(into: ByteWriter, { kind, db, number, key, value }: BackupEntry): void {
@@ -87,7 +99,7 @@ export function writeEntryHeader(
 /** The result refers to the reader's bytes. Throws a `CodecError`. */
 export function readEntry(reader: ByteReader): BackupEntry {
   const kind = reader.u8();
-  reader.require(kind <= JSON_ENTRY_KIND, 'unknown kind of entry');
+  reader.require(kind <= PATCHED_MARK_KIND, 'unknown kind of entry');
   const db = reader.u8();
   const number = reader.varint();
   const keyBytes = reader.varint();

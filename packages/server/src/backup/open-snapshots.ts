@@ -6,13 +6,13 @@ import { BufferPool } from '@torc/base/buffer-pool';
 import type { Clock, Timer } from '@torc/base/ports/clock';
 import { CommandAborted } from '@torc/commands/errors';
 import { memberOf } from '@torc/control/member';
-import { BACKUP_IDLE_TIMEOUT_MS, type PinnedShare } from '@torc/ring/backup/held-snapshots';
+import { BACKUP_IDLE_TIMEOUT_MS, HeldSnapshots, type PinnedShare } from '@torc/ring/backup/held-snapshots';
 import type { TorcNode } from '@torc/node/node';
 import type { EngineKey } from '@torc/storage/key';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { BACKUP_BATCH_BYTES } from './batch.ts';
 import { BatchReader } from './batch-reader.ts';
-import type { BackupPartition } from './backup-partition.ts';
+import { type BackupPartition, shareContains } from './backup-partition.ts';
 
 /** This limit is published in `docs/reference/limits.md`. */
 export const MAX_OPEN_BACKUP_SNAPSHOTS = 32;
@@ -30,6 +30,8 @@ export const NEEDS_JOINT_SNAPSHOT_ERROR = 'ERR this ring runs commands across sl
 
 export const SNAPSHOT_GONE_ERROR = 'TRYAGAIN the snapshot has expired, or its partition has moved';
 
+const TOO_MANY_ERROR = 'TRYAGAIN too many backups are running';
+
 interface Batch {
   /** Frees the batch's memory. */
   release(): void;
@@ -45,15 +47,22 @@ export class OpenSnapshots {
   readonly #clock: Clock;
   readonly #open = new Map<string, OpenSnapshot>();
   readonly #pool = new BufferPool(SPARE_BATCHES * BACKUP_BATCH_BYTES);
+  readonly #heldAlone: HeldSnapshots;
   #isStopped = false;
 
   constructor(node: TorcNode, clock: Clock) {
     this.#node = node;
     this.#clock = clock;
+    this.#heldAlone = new HeldSnapshots(clock);
+  }
+
+  /** This node's parts of joint snapshots. On a standalone node, each part is a whole snapshot. */
+  get held(): HeldSnapshots {
+    return memberOf(this.#node)?.transactions.heldSnapshots ?? this.#heldAlone;
   }
 
   get count(): number {
-    return this.#open.size + (memberOf(this.#node)?.transactions.heldSnapshots.count ?? 0);
+    return this.#open.size + this.held.count;
   }
 
   has(id: string): boolean {
@@ -65,13 +74,37 @@ export class OpenSnapshots {
     this.#makeRoom();
     this.#node.turnBudget.markAsBackground();
     const snapshot = this.#node.engine.snapshots.take();
-    this.#add(id, { share, snapshot, release: () => snapshot.close() }, read);
+    this.#add(id, { share, snapshot, takenMs: this.#node.wallMs(), release: () => snapshot.close() }, read);
+  }
+
+  /** Takes a snapshot of a standalone node, which is then used like a part of a joint snapshot. */
+  hold(id: string, share: BackupPartition): void {
+    this.#makeRoom();
+    if (!this.held.makeRoom()) throw new CommandAborted(TOO_MANY_ERROR);
+    this.#node.turnBudget.markAsBackground();
+    this.held.add(id, this.#node.engine.snapshots.take(), [share]);
+  }
+
+  /** Like `openJoint`, for some keys of this node's shares. See `BatchReader.changes`. */
+  openChanges(id: string, jointId: string, earlierId: string, keys: readonly EngineKey[]): void {
+    this.#makeRoom();
+    const pinned = this.held.pinAll(jointId);
+    if (pinned === undefined) throw new CommandAborted(SNAPSHOT_GONE_ERROR);
+    if (!keys.every(({ bucket, position }) => pinned.shares.some((share) => shareContains(share, bucket, position)))) {
+      pinned.release();
+      throw new CommandAborted('ERR a key is not in this part of the snapshot');
+    }
+    const earlier = this.held.pinAll(earlierId);
+    this.#register(id, new BatchReader(this.#node, pinned, this.#pool).changes(keys, earlier), () => {
+      pinned.release();
+      earlier?.release();
+    });
   }
 
   /** Like `open`, for the share of a joint snapshot that contains a position of a database. */
   openJoint(id: string, jointId: string, { bucket, position }: EngineKey, read?: ReadShare): BackupPartition {
     this.#makeRoom();
-    const pinned = memberOf(this.#node)?.transactions.heldSnapshots.pin(jointId, bucket, position);
+    const pinned = this.held.pin(jointId, bucket, position);
     if (pinned === undefined) throw new CommandAborted(SNAPSHOT_GONE_ERROR);
     this.#add(id, pinned, read);
     return pinned.share;
@@ -107,6 +140,7 @@ export class OpenSnapshots {
   stop(): void {
     this.#isStopped = true;
     for (const id of this.#open.keys()) this.close(id);
+    this.#heldAlone.freeAll();
   }
 
   #makeRoom(): void {
@@ -115,8 +149,12 @@ export class OpenSnapshots {
   }
 
   #add(id: string, pinned: PinnedShare, read: ReadShare | undefined): void {
-    const batches = read?.(pinned) ?? new BatchReader(this.#node, pinned.snapshot, this.#pool).batches(pinned.share);
-    const snapshot = new OpenSnapshot(this.#node, pinned, batches);
+    const batches = read?.(pinned) ?? new BatchReader(this.#node, pinned, this.#pool).batches(pinned.share);
+    this.#register(id, batches, () => pinned.release());
+  }
+
+  #register(id: string, batches: Batches, unpin: () => void): void {
+    const snapshot = new OpenSnapshot(this.#node, unpin, batches);
     this.#open.set(id, snapshot);
     this.#restartIdleTimer(id, snapshot);
   }
@@ -124,7 +162,7 @@ export class OpenSnapshots {
   /** If the reply to OPEN or SHARE is lost, no client learns the id by which to free a snapshot. */
   #closeOldestUnread(): void {
     const [id] = [...this.#open].find(([, snapshot]) => snapshot.isUnread) ?? [];
-    if (id === undefined) throw new CommandAborted(`${TRY_AGAIN_ERROR_CODE} too many backups are running`);
+    if (id === undefined) throw new CommandAborted(TOO_MANY_ERROR);
     this.close(id);
   }
 
@@ -138,7 +176,7 @@ export class OpenSnapshots {
 class OpenSnapshot {
   timer: Timer | undefined;
   readonly #node: TorcNode;
-  readonly #pinned: PinnedShare;
+  readonly #unpin: () => void;
   readonly #batches: Batches;
   #number = -1;
   #current: Promise<Batch> | undefined;
@@ -146,9 +184,9 @@ class OpenSnapshot {
   /** The buffer of the connection that last asked for entries. */
   #reply: ReplyBuffer | undefined;
 
-  constructor(node: TorcNode, pinned: PinnedShare, batches: Batches) {
+  constructor(node: TorcNode, unpin: () => void, batches: Batches) {
     this.#node = node;
-    this.#pinned = pinned;
+    this.#unpin = unpin;
     this.#batches = batches;
   }
 
@@ -180,7 +218,7 @@ class OpenSnapshot {
     this.#reply?.releaseCapacity();
     release(this.#current);
     release(this.#next);
-    void this.#node.whileOpen(Promise.allSettled([this.#next]).then(() => this.#pinned.release()));
+    void this.#node.whileOpen(Promise.allSettled([this.#next]).then(this.#unpin));
   }
 
   /** `whileOpen` also observes a failure, so a batch that is never requested causes no unhandled rejection. */

@@ -3,7 +3,7 @@ import type { DurationHistogram } from '@torc/base/duration-histogram';
 import type { RingApi, RingStats } from '@torc/control/ring-api';
 import type { NodeStats, TorcNode } from '@torc/node/node';
 import type { FailureDomainReport } from '@torc/control/status/failure-domain-status';
-import { STATE_LAST_BACKUP_MS } from '@torc/storage/state-variable-ids';
+import { STATE_LAST_BACKUP_MS, STATE_LAST_RECOVERY_POINT_MS } from '@torc/storage/state-variable-ids';
 import type { JobCountsAndDurations } from '../log/job-monitor.ts';
 import type { LogOutput } from '../log/log-output.ts';
 import type { ServerInfo } from '../admin/server-info.ts';
@@ -24,6 +24,7 @@ export interface MetricSources {
 export interface MetricsSnapshot extends Pick<MetricSources, 'info' | 'lags' | 'jobs' | 'logOutput'>, NodeStats {
   readonly isReady: boolean;
   readonly lastBackupMs: number;
+  readonly lastRecoveryPointMs: number;
   readonly ring:
     | (RingStats & {
         readonly clusterId: string;
@@ -46,8 +47,11 @@ export function takeMetricsSnapshot({ node, info, lags, jobs, logOutput, ring }:
     traffic,
     failureDomains: ring.failureDomains(),
   };
-  const lastBackupMs = node.engine.state(STATE_LAST_BACKUP_MS);
-  return { ...node.figures(), info, lags, jobs, logOutput, lastBackupMs, isReady: isReady(ring), ring: member };
+  const backups = {
+    lastBackupMs: node.engine.state(STATE_LAST_BACKUP_MS),
+    lastRecoveryPointMs: node.engine.state(STATE_LAST_RECOVERY_POINT_MS),
+  };
+  return { ...node.figures(), info, lags, jobs, logOutput, ...backups, isReady: isReady(ring), ring: member };
 }
 
 /**

@@ -19,6 +19,10 @@ export const PROCESS_METRICS: readonly Metric[] = defineMetrics({
     help: 'Unix time at which torc backup create last reported a complete backup to this node, or 0. In a ring, use the highest value of all members.',
     read: ({ lastBackupMs }) => lastBackupMs / 1000,
   },
+  torc_last_recovery_point_timestamp_seconds: {
+    help: 'Unix time up to which torc backup follow has saved all writes, as reported to this node, or 0. In a ring, use the highest value of all members.',
+    read: ({ lastRecoveryPointMs }) => lastRecoveryPointMs / 1000,
+  },
   torc_backup_snapshots: {
     help: 'Snapshots that backups are reading. Each keeps replaced tables on the disk.',
     read: ({ info }) => info.backups.snapshots.count,

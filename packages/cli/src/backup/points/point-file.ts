@@ -1,0 +1,131 @@
+/**
+ * The files of recovery points (`docs/internals/formats/backup.md`). A point's name has its times and its predecessor,
+ * so that a listing shows the whole history. Files are never replaced: a write with an unknown outcome, or a second
+ * follower, only adds a branch, and each point is right on its own branch.
+ */
+import { type BackupArchive, decodeBlocks, encodeBlocks } from '../archive.ts';
+import { BackupError, DamagedBackup } from '../backup-error.ts';
+import { BackupPartWriter } from '../backup-part-writer.ts';
+import { decodeEntries } from '../layer.ts';
+import { type BackupPart, type Manifest, sha256Of, type StoreSettings } from '../manifest.ts';
+import type { EntryReader } from '../stored-state.ts';
+import type { BackupTargetFileInfo } from '../target.ts';
+import { sumBy } from '../../sum-by.ts';
+import { chunksOf, type EntryChunks, readerOf } from './merge.ts';
+
+const FORMAT_VERSION = 1;
+const PART_BYTES: number = 1024 * 1024;
+const CHECKSUM_CHARS = 64;
+
+const FOLDER = /^points-\d{8}T\d\d$/;
+const POINT_FILE = /\/(\d+)-(\d+)-(\d+)-(\d+)\.point$/;
+const ANY_FILE = /\/(\d+)-[\d-]+\.(point|data)(\.tmp)?$/;
+
+/** All are in ms since 1970, by the follower's clock. */
+export interface PointTimes {
+  /** The point has every write that was acknowledged before this time. It also identifies the point. */
+  readonly timeMs: number;
+  /** The point has no write that began after this time. */
+  readonly takenMs: number;
+  /** The point whose state this one changes, or 0 if only a backup can provide its state. */
+  readonly previousMs: number;
+  /** The time since which no point could be taken, or 0 if this one is on time. */
+  readonly gapFromMs: number;
+}
+
+export interface ListedPoint extends PointTimes {
+  /** With its parts. */
+  readonly sizeBytes: number;
+}
+
+export interface PointHeader extends Pick<Manifest, 'hints' | 'unreachable'> {
+  /** The cursor of each database's feed. */
+  readonly cursors: Readonly<Record<string, string>>;
+  /** The newest backup on the point's branch that was complete when the point was taken. */
+  readonly backup: string | null;
+  /** Absent if they are those of the previous point. */
+  readonly settings?: StoreSettings | undefined;
+}
+
+export interface StoredPoint extends PointHeader {
+  /** The parts that hold its first changes. The remaining ones are in the point's own file. */
+  readonly parts: readonly BackupPart[];
+  changes(): EntryReader;
+}
+
+export interface PointListing {
+  /** Oldest first. */
+  readonly points: readonly ListedPoint[];
+  /** All files by the time of their point, also those of points that were never finished. */
+  readonly files: ReadonlyMap<number, readonly BackupTargetFileInfo[]>;
+}
+
+export async function listPoints({ target }: BackupArchive): Promise<PointListing> {
+  const all = (await target.list(FOLDER)).filter(({ name }) => ANY_FILE.test(name));
+  const files = Map.groupBy(all, ({ name }) => Number(ANY_FILE.exec(name)?.[1]));
+  const points = all.flatMap(({ name }): ListedPoint[] => {
+    const [, timeMs, takenMs = 0, previousMs = 0, gapFromMs = 0] = POINT_FILE.exec(name)?.map(Number) ?? [];
+    if (timeMs === undefined) return [];
+    const sizeBytes = sumBy(files.get(timeMs) ?? [], (file) => file.sizeBytes);
+    return [{ timeMs, takenMs, previousMs, gapFromMs, sizeBytes }];
+  });
+  return { points: points.sort((a, b) => a.timeMs - b.timeMs), files };
+}
+
+/** Returns the size of the point's files, once they are durable. */
+export async function writePoint(
+  archive: BackupArchive,
+  times: PointTimes,
+  header: PointHeader,
+  changes: EntryReader | undefined,
+): Promise<number> {
+  let partCount = 0;
+  const nextName = (): string => `${folderOf(times)}/${times.timeMs}-${(partCount += 1)}.data`;
+  const writer = new BackupPartWriter(archive, nextName, PART_BYTES);
+  try {
+    for await (const entries of changes === undefined ? [] : chunksOf(changes)) {
+      for (const { bytes } of entries) writer.buffer.raw(bytes);
+      await writer.endPartIfFull();
+    }
+  } finally {
+    await writer.settle();
+  }
+  const [name, rest, parts] = [pointFileName(times), writer.takeRest(), await writer.finish()];
+  const lines = Buffer.from(`torc point ${FORMAT_VERSION}\n${JSON.stringify({ name, ...header, parts })}\n`);
+  const body = [lines, ...encodeBlocks(rest)];
+  await archive.target.put(name, [...body, Buffer.from(sha256Of(...body))]);
+  return sumBy(body, ({ length }) => length) + sumBy(parts, ({ sizeBytes }) => sizeBytes);
+}
+
+/** Rejects with a `DamagedBackup` if the point's own file is missing or damaged. */
+export async function readPoint(archive: BackupArchive, times: PointTimes): Promise<StoredPoint> {
+  const name = pointFileName(times);
+  const [bytes, path] = [await archive.get(name), archive.pathOf(name)];
+  const file = Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length);
+  const body = file.subarray(0, -CHECKSUM_CHARS);
+  if (sha256Of(body) !== file.toString('latin1', body.length))
+    throw new DamagedBackup(`${path} is damaged: its checksum does not match`);
+  const jsonAt = body.indexOf('\n') + 1;
+  if (body.toString('latin1', 0, jsonAt) !== `torc point ${FORMAT_VERSION}\n`)
+    throw new BackupError(`${path} has a format that this release cannot read: use a newer one`);
+  const restAt = body.indexOf('\n', jsonAt) + 1;
+  const header = JSON.parse(body.toString('utf8', jsonAt, restAt)) as Omit<StoredPoint, 'changes'> & { name: string };
+  if (header.name !== name) throw new DamagedBackup(`${path} is a copy of ${header.name}`);
+  async function* chunks(): EntryChunks {
+    yield* entriesOfParts(archive, header.parts);
+    yield* decodeEntries(path, decodeBlocks(path, body.subarray(restAt)));
+  }
+  return { ...header, changes: () => readerOf(chunks()) };
+}
+
+export async function* entriesOfParts(archive: BackupArchive, parts: readonly BackupPart[]): EntryChunks {
+  for (const part of parts) yield* decodeEntries(archive.pathOf(part.name), await archive.read(part));
+}
+
+export function pointFileName(times: PointTimes): string {
+  return `${folderOf(times)}/${times.timeMs}-${times.takenMs}-${times.previousMs}-${times.gapFromMs}.point`;
+}
+
+function folderOf({ timeMs }: PointTimes): string {
+  return `points-${new Date(timeMs).toISOString().slice(0, 13).replaceAll('-', '')}`;
+}

@@ -1,0 +1,153 @@
+/** Follows a standalone node through changes of every type, compactions, flushes and restarts of the follower. */
+import assert from 'node:assert/strict';
+import { join } from 'node:path';
+import { after, before, describe, test } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { timeText } from '@torc/cli/backup/times';
+import { SimRandom } from '@torc/sim/random';
+import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
+import { RawRespClient } from '@torc/testkit/clients/raw-client';
+import { replyToText } from '@torc/testkit/clients/reply-reader';
+import {
+  arrayOf,
+  assertSameContents,
+  type CommandArguments,
+  commandsForEveryType,
+  readAllKeys,
+  sendCommands,
+} from '@torc/testkit/clients/store-contents';
+import { freePorts } from '@torc/testkit/processes/free-ports';
+import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
+import { until } from '@torc/testkit/until';
+import { FollowedLocation } from '../../support/followed-location.ts';
+import { StandaloneNode } from '../../support/standalone-node.ts';
+
+function randomChange(random: SimRandom): CommandArguments {
+  const [n, text] = [String(random.below(400)), String(random.uint32()).repeat(1 + random.below(4) ** 5)];
+  return random.pick([
+    ['RPUSH', 'list', ...arrayOf(40, (index) => `${index}${text}`)],
+    ['LSET', 'list', n, text],
+    ['LTRIM', 'list', n, '-1'],
+    ['HSET', 'hash', `f${n}`, text],
+    ['HDEL', 'hash', ...arrayOf(30, (index) => `f${Number(n) + index}`)],
+    ['ZADD', 'zset', n, text],
+    ['ZREMRANGEBYRANK', 'zset', '0', '30'],
+    ['XADD', 'stream', '*', 'field', text],
+    ['JSON.SET', 'json', `$[${n}]`, `"${text}"`],
+    ['SETBIT', 'bits', String(random.below(1_000_000)), '1'],
+    ['APPEND', 'bits', text],
+    ['PEXPIREAT', random.pick(['bits', 'hash']), String(4_102_444_800_000 + Number(n))],
+    ['COPY', random.pick(['list', 'bits', 'string:1']), 'copy', 'REPLACE'],
+    ['RENAME', 'copy', 'renamed'],
+    ['DEL', `string:${n}`, 'renamed'],
+  ]);
+}
+
+describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => {
+  const place = new TorcShellSandbox();
+  let target: StandaloneNode;
+  before(async () => (target = await StandaloneNode.start()));
+  after(() => Promise.all([target[Symbol.asyncDispose](), place.remove()]));
+
+  async function torc(line: string, port: number, code = 0): Promise<string> {
+    const ran = await place.sh(`torc backup ${line}`, port);
+    assert.equal(ran.code, code, `${line}\n${ran.text}${ran.err}`);
+    return ran.text + ran.err;
+  }
+
+  test('every point restores exactly, across compactions, a restart of the follower and a lost feed', async () => {
+    await using node = await StandaloneNode.start();
+    await using location = new FollowedLocation(join(place.folder, 'random'));
+    using client = await RawRespClient.connect(node.port);
+    await sendCommands(node.port, ...commandsForEveryType(1000), ['SETBIT', 'bits', '500000', '1']);
+    await location.follow(node.port);
+    const [random, states] = [new SimRandom(1), new Map<number, Map<string, string>>()];
+    for (let round = 0; round < 24; round += 1) {
+      if (round % 10 === 9) await location[Symbol.asyncDispose]();
+      for (let count = 0; count < 25; count += 1) await client.command(...randomChange(random));
+      if (round % 3 === 1) await node.evict();
+      if (round % 6 === 4) assert.equal((await place.sh('torc compact', node.port)).code, 0);
+      if (round === 19) await sendCommands(node.port, ['TORC.FEED', 'STOP']);
+      if (round % 10 === 9) await location.follow(node.port);
+      states.set((await location.nextPoint(node.port)).timeMs, await readAllKeys(node.port));
+    }
+    assert.equal(location.lines.filter((line) => line.startsWith('comparing all keys')).length, 1);
+    for (const [timeMs, expected] of states) {
+      await location.restore(timeMs, target.port);
+      assertSameContents(await readAllKeys(target.port), expected);
+    }
+  });
+
+  test('an idle store writes nothing, and a small change of a large value reads and stores little', async (context) => {
+    await using node = await StandaloneNode.start();
+    await using location = new FollowedLocation(join(place.folder, 'large'));
+    const random = new SimRandom(2);
+    const noise = (): string => arrayOf(100, () => random.uint32().toString(36)).join('');
+    await sendCommands(node.port, ...arrayOf(30, () => ['RPUSH', 'list', ...arrayOf(1000, noise)]));
+    await sendCommands(node.port, ['SET', 'text', arrayOf(2000, noise).join('')], ['APPEND', 'text', 'x']);
+    await node.evict();
+    await location.follow(node.port);
+    await sleep(1000);
+    assert.equal((await location.history()).points.length, 1);
+    const reads = context.mock.method(ScanBlockSource.prototype, 'peek');
+    await sendCommands(node.port, ['RPUSH', 'list', 'x'], ['LSET', 'list', '15000', 'x'], ['SETRANGE', 'text', '9', 'x']);
+    const { timeMs } = await location.nextPoint(node.port);
+    const sizeBytes = (await location.history()).ranges[0]?.sizeBytes ?? Infinity;
+    assert.ok(sizeBytes < 40_000 && reads.mock.callCount() < 100, `${sizeBytes} bytes, ${reads.mock.callCount()} blocks`);
+    reads.mock.restore();
+    await location.restore(timeMs, target.port);
+    assertSameContents(await readAllKeys(target.port), await readAllKeys(node.port));
+  });
+
+  test('the follower takes new backups, and prunes what is older than --keep', async () => {
+    await using node = await StandaloneNode.start();
+    await using location = new FollowedLocation(join(place.folder, 'short'));
+    await location.follow(node.port, 1500);
+    const beganMs = Date.now();
+    await until('the first points are pruned', 60_000, async () => {
+      await location.nextPoint(node.port);
+      return ((await location.history()).points[0]?.timeMs ?? 0) > beganMs + 2000;
+    });
+    await location[Symbol.asyncDispose]();
+    const { backups, ranges } = await location.history();
+    assert.ok(backups.length <= 5 && ranges.length === 1, JSON.stringify([backups, ranges]));
+    assert.match(await torc('verify short', 1), /recovery points are intact/);
+  });
+
+  test('the command survives being killed, encrypts, reports its point, and refuses another store', async () => {
+    const [metricsPort = 0] = await freePorts(1);
+    const port = await place.node('--metrics-port', String(metricsPort));
+    await place.sh(`echo ${'7'.repeat(64)} > key`);
+    const follow = (wanted: RegExp) =>
+      place.start(wanted, 'backup', 'follow', 'cli', '--every', '100ms', '--key-file', 'key', '--port', String(port));
+    const untilSaved = async (): Promise<string> => {
+      const nowMs = Date.now();
+      await until('the metric has passed the present', 60_000, async () => {
+        const metrics = await (await fetch(`http://127.0.0.1:${metricsPort}/metrics`)).text();
+        return Number(/^torc_last_recovery_point_timestamp_seconds (.*)/m.exec(metrics)?.[1]) * 1000 > nowMs;
+      });
+      return timeText(Date.now());
+    };
+    await sendCommands(port, ['SET', 'order', 'old'], ['ACL', 'SETUSER', 'former', 'on']);
+    const first = await follow(/created the backup/);
+    const early = await untilSaved();
+    first.child.kill('SIGKILL');
+    await sendCommands(port, ['SET', 'order', 'new']);
+    const second = await follow(/continuing from the recovery point/);
+    await untilSaved();
+    await sendCommands(port, ['ACL', 'DELUSER', 'former']);
+    await untilSaved();
+    assert.equal(await second.stop(), 0, second.output);
+    const restored = async (options: string): Promise<string> => {
+      await sendCommands(target.port, ['FLUSHALL']);
+      assert.match(await torc(`restore cli --key-file key ${options}`, target.port), /restored the recovery point 2/);
+      return (await sendCommands(target.port, ['GET', 'order'], ['ACL', 'USERS'])).flat().map(replyToText).join(' ');
+    };
+    assert.equal(await restored(''), 'new default');
+    assert.equal(await restored(`--at ${early}`), 'old default former');
+    assert.match(await torc('list cli --key-file key', 1), /^covered +2/m);
+    assert.match(await torc('follow cli', port, 1), /is encrypted/);
+    assert.match(await torc('follow cli --key-file key', target.port, 1), /is of another store/);
+    assert.match(replyToText((await sendCommands(target.port, ['TORC.FEED', 'INFO']))[0]), /off/);
+  });
+});
