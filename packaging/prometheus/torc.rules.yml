@@ -188,11 +188,21 @@ groups:
 
       # Not every member hears of every backup. Nodes that were never backed up report 0.
       - alert: TorcBackupOld
-        expr: time() - max by (job) (torc_last_backup_timestamp_seconds > 0) > 26 * 3600
+        expr: >-
+          time() - max by (job) (torc_last_backup_timestamp_seconds > 0) > 26 * 3600
+          unless time() - max by (job) (torc_last_recovery_point_timestamp_seconds > 0) < 26 * 3600
         for: 5m
         labels: { severity: ticket }
         annotations:
           summary: 'the last backup of {{ $labels.job }} is more than 26 hours old'
+
+      # After 26 hours TorcBackupOld takes over, so that a return to nightly backups ends this alert.
+      - alert: TorcRecoveryPointOld
+        expr: (time() - max by (job) (torc_last_recovery_point_timestamp_seconds > 0) > 120) < 26 * 3600
+        for: 3m
+        labels: { severity: ticket }
+        annotations:
+          summary: 'the newest recovery point of {{ $labels.job }} is {{ $value | humanizeDuration }} old'
 
       - alert: TorcSaveFailed
         expr: max by (instance) (torc_save_failed) == 1

@@ -23,10 +23,10 @@ export class FollowedLocation implements AsyncDisposable {
   }
 
   /** Resolves when the follower has a restorable point. */
-  async follow(port: number, keepMs = 3_600_000): Promise<void> {
+  async follow(port: number, { keepMs = 3_600_000, intervalMs = 100 } = {}): Promise<void> {
     const link = linkTo(port);
     const note = (line: string): void => void this.lines.push(line);
-    const options = { intervalMs: 100, keepMs, takesOver: false, report: note, warn: note };
+    const options = { intervalMs, keepMs, takesOver: false, report: note, warn: note };
     const [follower, beganMs] = [new BackupFollower(link, this.archive, options), Date.now()];
     const running = follower.run().finally(() => link.close());
     this.#stop = () => {

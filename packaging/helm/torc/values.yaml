@@ -73,6 +73,13 @@ backup:
   location: ''
   # The number of backups to keep.
   keep: 7
+  # Takes a recovery point every five seconds, instead of a backup on the schedule.
+  follow:
+    enabled: false
+    # The time to keep restorable.
+    keep: 7d
+  # Encryption: a secret with the file backup.key. Start in a new location.
+  keySecret: ''
   region: ''
   # The URL of storage other than Amazon S3.
   endpoint: ''

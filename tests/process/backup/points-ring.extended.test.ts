@@ -14,12 +14,14 @@ const CLIENTS = 3;
 /** The log soon has pages, so it is stored as patches. */
 const TRANSFER = "redis.call('decr', KEYS[1]) redis.call('incr', KEYS[2]) return redis.call('rpush', KEYS[3], ARGV[1])";
 
-test('every point has the right total, and all transfers that were acknowledged before it', { timeout: 600_000 }, async () => {
+test('every point has the right total, and all transfers that were acknowledged before it', {
+  timeout: 600_000,
+}, async () => {
   await using ring = await TorcRing.start({ layout: 'sharded', flags: FEW_PARTITIONS });
   await ring.waitUntilBalanced();
   await using location = new FollowedLocation(join(ring.place.folder, 'points'));
   const { port } = ring.node(2);
-  await location.follow(ring.node(1).port);
+  await location.follow(ring.node(1).port, { intervalMs: 500 });
   const acknowledged = arrayOf(CLIENTS, (): { atMs: number; length: number }[] => []);
   let isStopped = false;
   const load = arrayOf(CLIENTS, async (number) => {
@@ -54,7 +56,10 @@ test('every point has the right total, and all transfers that were acknowledged 
       ['MGET', ...ACCOUNTS],
       ...arrayOf(CLIENTS, (number) => ['LRANGE', `log:${number}`, '0', '-1']),
     );
-    assert.equal((balances as Buffer[]).reduce((sum, one) => sum + (Number(replyToText(one)) || 0), 0), 0);
+    assert.equal(
+      (balances as Buffer[]).reduce((sum, one) => sum + (Number(replyToText(one)) || 0), 0),
+      0,
+    );
     for (const [number, log] of logs.entries()) {
       const minLength = acknowledged[number]?.findLast(({ atMs }) => atMs < timeMs)?.length ?? 0;
       assert.ok((log as unknown[]).length >= minLength, `the point ${timeMs} lacks transfers of client ${number}`);

@@ -66,7 +66,7 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
       if (round % 10 === 9) await location[Symbol.asyncDispose]();
       for (let count = 0; count < 25; count += 1) await client.command(...randomChange(random));
       if (round % 3 === 1) await node.evict();
-      if (round % 6 === 4) assert.equal((await place.sh('torc compact', node.port)).code, 0);
+      if (round % 6 === 4) await node.server.node.engine.compact();
       if (round === 19) await sendCommands(node.port, ['TORC.FEED', 'STOP']);
       if (round % 10 === 9) await location.follow(node.port);
       states.set((await location.nextPoint(node.port)).timeMs, await readAllKeys(node.port));
@@ -90,10 +90,18 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
     await sleep(1000);
     assert.equal((await location.history()).points.length, 1);
     const reads = context.mock.method(ScanBlockSource.prototype, 'peek');
-    await sendCommands(node.port, ['RPUSH', 'list', 'x'], ['LSET', 'list', '15000', 'x'], ['SETRANGE', 'text', '9', 'x']);
+    await sendCommands(
+      node.port,
+      ['RPUSH', 'list', 'x'],
+      ['LSET', 'list', '15000', 'x'],
+      ['SETRANGE', 'text', '9', 'x'],
+    );
     const { timeMs } = await location.nextPoint(node.port);
     const sizeBytes = (await location.history()).ranges[0]?.sizeBytes ?? Infinity;
-    assert.ok(sizeBytes < 40_000 && reads.mock.callCount() < 100, `${sizeBytes} bytes, ${reads.mock.callCount()} blocks`);
+    assert.ok(
+      sizeBytes < 40_000 && reads.mock.callCount() < 100,
+      `${sizeBytes} bytes, ${reads.mock.callCount()} blocks`,
+    );
     reads.mock.restore();
     await location.restore(timeMs, target.port);
     assertSameContents(await readAllKeys(target.port), await readAllKeys(node.port));
@@ -102,7 +110,7 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
   test('the follower takes new backups, and prunes what is older than --keep', async () => {
     await using node = await StandaloneNode.start();
     await using location = new FollowedLocation(join(place.folder, 'short'));
-    await location.follow(node.port, 1500);
+    await location.follow(node.port, { keepMs: 1500 });
     const beganMs = Date.now();
     await until('the first points are pruned', 60_000, async () => {
       await location.nextPoint(node.port);

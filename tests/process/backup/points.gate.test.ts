@@ -6,7 +6,12 @@ import { join } from 'node:path';
 import { test } from 'node:test';
 import { fileURLToPath } from 'node:url';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
-import { assertSameContents, commandsForEveryType, readAllKeys, sendCommands } from '@torc/testkit/clients/store-contents';
+import {
+  assertSameContents,
+  commandsForEveryType,
+  readAllKeys,
+  sendCommands,
+} from '@torc/testkit/clients/store-contents';
 import { FollowedLocation } from '../../support/followed-location.ts';
 import { StandaloneNode } from '../../support/standalone-node.ts';
 

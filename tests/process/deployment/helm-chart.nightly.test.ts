@@ -127,6 +127,7 @@ const MISTAKES: readonly (readonly [values: object, message: RegExp])[] = [
   [{ http: { extraHosts: ['192.0.2.7:8080'] } }, /http.extraHosts.*[Dd]oes not match/s],
   [{ autoscaling: { minNodes: 12 } }, /maxNodes \(9\) must be at least autoscaling\.minNodes \(12\)/],
   [{ autoscaling: { policy: { grow: { disk: '70' } } } }, /grow.disk.*%/],
+  [{ backup: { follow: { enabled: true } } }, /needs backup\.enabled/],
   [{ backup: { enabled: true } }, /backup\.location is not set/],
   [{ backup: { enabled: true, location: 'bucket' } }, /backup.location.*s3:/],
   [{ backup: { enabled: true, location: 's3://b', user: 'backup' } }, /the backup job has no password/],
@@ -392,6 +393,14 @@ describe('the Helm chart', { skip: helmMissing }, () => {
     const withKey = jobOf(await render({ backup: { ...backup, existingSecret: 'aws', user: 'backup' } }));
     assert.deepEqual(withKey.containers[0].envFrom, [{ secretRef: { name: 'aws' } }]);
     assert.deepEqual(namesOf(withKey), ['TORC_URL', 'LOCATION', 'TORC_USER']);
+  });
+
+  test('replaces the backup job with a follower, and mounts the key', async () => {
+    const backup = { enabled: true, location: 's3://b', follow: { enabled: true, keep: '30d' }, keySecret: 'key' };
+    const resources = await render({ backup });
+    const text = JSON.stringify(resources.filter(({ kind }) => ['Deployment', 'CronJob'].includes(kind)));
+    assert.doesNotMatch(text, /CronJob/);
+    assert.match(text, /backup follow \S+ --keep 30d.*TORC_BACKUP_KEY_FILE.*"secretName":"key"/);
   });
 
   test('accepts the values in the manual', async () => {

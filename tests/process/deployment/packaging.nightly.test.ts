@@ -198,7 +198,7 @@ describe('the systemd unit', () => {
       const file = join(folder, 'torc.service');
       await writeFile(file, unit.replace('/usr/local/bin/torc', process.execPath));
       await cp(join(root, 'packaging/systemd/ring.conf'), join(folder, 'torc.service.d', 'ring.conf'));
-      const backup = ['torc-backup.service', 'torc-backup.timer'];
+      const backup = ['torc-backup.service', 'torc-backup.timer', 'torc-backup-follow.service'];
       for (const name of backup) {
         const text = readFileSync(join(root, 'packaging/systemd', name), 'utf8');
         await writeFile(join(folder, name), text.replaceAll('/usr/local/bin/torc', process.execPath));

@@ -19,7 +19,11 @@ export interface StateChoice {
   readonly warnings: readonly string[];
 }
 
-export type WithProgress = <T>(label: string, totalBytes: number, work: (add: (bytes: number) => void) => Promise<T>) => Promise<T>;
+export type WithProgress = <T>(
+  label: string,
+  totalBytes: number,
+  work: (add: (bytes: number) => void) => Promise<T>,
+) => Promise<T>;
 
 /** Without an id or a time, it chooses the newest state. It never falls back to an older one. */
 export async function chooseState(archive: BackupArchive, id?: string, atMs?: number): Promise<StateChoice> {
@@ -35,7 +39,9 @@ export async function chooseState(archive: BackupArchive, id?: string, atMs?: nu
 async function choosePoint(archive: BackupArchive, history: PointHistory, atMs: number): Promise<StateChoice> {
   const [point, gap] = [history.pointAt(atMs), history.gapAt(atMs)];
   if (gap !== undefined)
-    throw new BackupError(`${gap}, so nothing was restored. For the last state before, use --at ${timeText(point.timeMs)}`);
+    throw new BackupError(
+      `${gap}, so nothing was restored. For the last state before, use --at ${timeText(point.timeMs)}`,
+    );
   const lineage = history.lineageOf(point);
   const warnings = undeliveredHintWarnings(await readPoint(archive, point));
   if (point === history.points.at(-1) && atMs > point.takenMs) {
@@ -65,7 +71,9 @@ export async function openState(
   if (lineage === undefined) return stateOfBackup(archive, manifest);
   try {
     const pointBytes = sumBy(lineage.points, ({ sizeBytes }: ListedPoint) => sizeBytes);
-    const opened = await withProgress('merging points', pointBytes, (onRead) => openPoint({ archive, scratch, onRead }, lineage));
+    const opened = await withProgress('merging points', pointBytes, (onRead) =>
+      openPoint({ archive, scratch, onRead }, lineage),
+    );
     return await withProgress('counting', backupBytes, (add) => stateOfPoint(opened, add));
   } catch (error) {
     if (!(error instanceof DamagedBackup)) throw error;

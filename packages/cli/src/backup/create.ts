@@ -12,11 +12,7 @@ import { BackupFolder } from './backup-folder.ts';
 import { type Manifest, backupPartsOf, type BackedUpPartition, type StoreSettings } from './manifest.ts';
 import { type NodeConnections, retryOnTransientBackupError } from './node-connections.ts';
 import { StoreToBackupCopier } from './store-to-backup-copier.ts';
-import {
-  type BackupLocationOwnerIds,
-  requireOwnerIds,
-  claimLocationForStore,
-} from './store-id.ts';
+import { type BackupLocationOwnerIds, requireOwnerIds, claimLocationForStore } from './store-id.ts';
 
 /** A share with this many layers is copied whole again, which limits the memory and time of a restore. */
 const MAX_LAYERS = 16;
@@ -93,7 +89,8 @@ export class BackupCreator {
     await link.broadcast(plan, ['TORC.BACKUP', 'MARK', String(proposed.storeId)]);
     const { storeIds: idsBefore } = await retryOnTransientBackupError(() => link.plan());
     const owner = plan.storeIds.length === 0 ? this.#firstOwner(proposed, idsBefore) : proposed;
-    const { users, libraries } = point?.settings ?? (await retryOnTransientBackupError(() => readUsersAndLibraries(link)));
+    const { users, libraries } =
+      point?.settings ?? (await retryOnTransientBackupError(() => readUsersAndLibraries(link)));
     // A backup needs only one key, so that an old key can be discarded with the backups that were made with it.
     const base = isFull || newest?.keyId !== archive.target.keyId ? undefined : newest;
     this.#copy = new StoreToBackupCopier(
@@ -104,7 +101,10 @@ export class BackupCreator {
     const shares = await (point === undefined ? this.#copy.run() : this.#copy.runOn(point.snapshot));
     requireSameStore(plan.clusterId, idsBefore, await retryOnTransientBackupError(() => link.plan()));
     const keysIn = (db: number): number => sumBy(shares, ({ keys }) => keys[db] ?? 0);
-    const databases = (point?.settings ?? this.#copy.plan).databases.map((database) => ({ ...database, keys: keysIn(database.db) }));
+    const databases = (point?.settings ?? this.#copy.plan).databases.map((database) => ({
+      ...database,
+      keys: keysIn(database.db),
+    }));
     const { clusterId, hints, unreachable } = plan;
     const head = {
       id: folder.id,
@@ -114,7 +114,18 @@ export class BackupCreator {
       release: packageVersion(),
       keyId: archive.target.keyId,
     };
-    return { ...head, clusterId, ...owner, databases, users, libraries, hints, unreachable, shares, point: point && pointFieldOf(point, shares) };
+    return {
+      ...head,
+      clusterId,
+      ...owner,
+      databases,
+      users,
+      libraries,
+      hints,
+      unreachable,
+      shares,
+      point: point && pointFieldOf(point, shares),
+    };
   }
 
   /** A node keeps the first id that it is given, which may come from a concurrent backup to another location. */

@@ -96,7 +96,9 @@ export class NodeConnections {
 
   /** Sends further requests to the next one of these members and the node that the user named, in a cycle. */
   turnToNextOf(others: readonly ClientAddress[]): void {
-    const all = new Map([this.endpoint, ...others].map(({ host, port }) => [formatHostPort(host, port), { host, port }]));
+    const all = new Map(
+      [this.endpoint, ...others].map(({ host, port }) => [formatHostPort(host, port), { host, port }]),
+    );
     this.#current = [...all.values()][([...all.keys()].indexOf(this.#address) + 1) % all.size] as ClientAddress;
   }
 

@@ -103,7 +103,9 @@ async function settledFolders(archive: BackupArchive, nowMs: number): Promise<Ba
   // A listing is not atomic, so it can miss both the manifest and the `running` marker of a backup that is just
   // finishing. List again, and continue only if nothing has changed.
   if (namesIn(await archive.folders()) === namesIn(folders)) return folders;
-  throw new BackupError(`the files in ${archive.target.location} are changing, so nothing was deleted: try again later`);
+  throw new BackupError(
+    `the files in ${archive.target.location} are changing, so nothing was deleted: try again later`,
+  );
 }
 
 /** Returns the names of the files that are locked. */
@@ -185,14 +187,19 @@ function keptOf(
   { keep, nowMs, sparesCreated = false }: PruneOptions,
 ): string[] {
   const finished = folders.filter(({ state }) => state !== 'unfinished');
-  const ids = finished.filter((folder) => folder.state === 'complete' || folder === finished.at(-1)).map(({ id }) => id);
+  const ids = finished
+    .filter((folder) => folder.state === 'complete' || folder === finished.at(-1))
+    .map(({ id }) => id);
   const followed = new Set(history.backups.flatMap(({ id, pointMs }) => (pointMs === undefined ? [] : [id])));
   const created = ids.filter((id) => !followed.has(id));
   const isIntact = (id: string): boolean => history.points.length === 0 || history.backups.some((one) => one.id === id);
   const chosen =
     typeof keep === 'number'
       ? [...followed, ...created.slice(-keep)]
-      : [...ids.filter((id) => timeOfBackupId(id) >= nowMs - keep.forMs), ...(sparesCreated ? created.filter(isIntact) : [])];
+      : [
+          ...ids.filter((id) => timeOfBackupId(id) >= nowMs - keep.forMs),
+          ...(sparesCreated ? created.filter(isIntact) : []),
+        ];
   const kept = new Set([...chosen, ...neededIds, ids.at(-1)]);
   return ids.filter((id) => kept.has(id));
 }

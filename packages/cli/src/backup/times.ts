@@ -9,14 +9,16 @@ const UNITS: readonly (readonly [RegExp, number])[] = [
   [/^(d|days?)$/, 86_400_000],
 ];
 const AMOUNT = /(\d{1,6}(?:\.\d{1,3})?) ?([a-z]+) ?/g;
-const DATE_AND_TIME = /^(?:(\d{4}-\d\d-\d\d)[t ])?(\d\d?):(\d\d(?::\d\d(?:[.,]\d{1,9})?)?) ?(z|utc|[+-]\d\d(?::?\d\d)?)?$/;
+const DATE_AND_TIME =
+  /^(?:(\d{4}-\d\d-\d\d)[t ])?(\d\d?):(\d\d(?::\d\d(?:[.,]\d{1,9})?)?) ?(z|utc|[+-]\d\d(?::?\d\d)?)?$/;
 
 const EXPECTED = 'expected a time such as "10m ago", "now", 14:30, "2027-01-09 14:30:05" or 2027-01-09T14:30:05Z.';
 
 /** Returns ms since 1970. A time without a zone is local, and one without a date is today's. */
 export function parseTime(typed: string, nowMs: number, localZone: string = Temporal.Now.timeZoneId()): number {
   const text = typed.trim().toLowerCase().replaceAll(/\s+/g, ' ');
-  const timeMs = text === 'now' ? nowMs : text.endsWith(' ago') ? nowMs - agoMs(text) : absoluteMs(text, nowMs, localZone);
+  const timeMs =
+    text === 'now' ? nowMs : text.endsWith(' ago') ? nowMs - agoMs(text) : absoluteMs(text, nowMs, localZone);
   if (timeMs > nowMs) throw new InvalidArgumentError(`that is ${timeText(timeMs)}, which is in the future.`);
   return timeMs;
 }
@@ -43,7 +45,9 @@ function absoluteMs(text: string, nowMs: number, localZone: string): number {
   } catch (error) {
     if (!(error instanceof RangeError)) throw error;
     throw new InvalidArgumentError(
-      plain === undefined ? EXPECTED : `the clocks of ${zone} skipped or repeated that time: add an offset, such as +01:00.`,
+      plain === undefined
+        ? EXPECTED
+        : `the clocks of ${zone} skipped or repeated that time: add an offset, such as +01:00.`,
     );
   }
 }

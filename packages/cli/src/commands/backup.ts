@@ -22,7 +22,8 @@ import { ScratchTarget } from '../backup/points/scratch-target.ts';
 import { findDamagedPoints } from '../backup/points/verify-points.ts';
 import { explainedTimeText, parseTime, spanText } from '../backup/times.ts';
 import {
-  coveredRangesText, undeliveredHintWarnings,
+  coveredRangesText,
+  undeliveredHintWarnings,
   restoreReportText,
   listBackups,
   backupListText,
@@ -101,7 +102,13 @@ function actionOptions(): (readonly [Option, readonly string[]])[] {
     [flag('--resume', 'accept a target that has keys, and keep them').conflicts('replace'), ['restore']],
     [flag('--replace', 'accept a target that has keys, and overwrite those that the backup has'), ['restore']],
     [flag('--keep-layouts', "do not shard or unshard the target's databases"), ['restore']],
-    [new Option('--keep <time-or-count>', 'the time to keep restorable, such as 7d (the default of follow), or for prune a number of backups').argParser(parseKeep), ['follow', 'prune']],
+    [
+      new Option(
+        '--keep <time-or-count>',
+        'the time to keep restorable, such as 7d (the default of follow), or for prune a number of backups',
+      ).argParser(parseKeep),
+      ['follow', 'prune'],
+    ],
     [flag('--all-stores', 'also count and delete the backups of other stores'), ['prune']],
     [flag('--dry-run', 'only show what would be done'), ['restore', 'prune']],
   ];
@@ -208,7 +215,8 @@ async function create(archive: BackupArchive, flags: BackupFlags, link: NodeConn
 
 async function follow(archive: BackupArchive, flags: BackupFlags, link: NodeConnections): Promise<number> {
   const { every: intervalMs = DEFAULT_INTERVAL_MS, keep = { forMs: DEFAULT_KEEP_MS }, takeOver: takesOver } = flags;
-  if (typeof keep === 'number') throw new InvalidArgumentError(`follow keeps a time: add a unit, such as --keep ${keep}d`);
+  if (typeof keep === 'number')
+    throw new InvalidArgumentError(`follow keeps a time: add a unit, such as --keep ${keep}d`);
   const report = (line: string): void => void process.stdout.write(`${printable(line)}\n`);
   const follower = new BackupFollower(link, archive, { intervalMs, keepMs: keep.forMs, takesOver, report, warn });
   const stop = (): void => {
@@ -217,13 +225,18 @@ async function follow(archive: BackupArchive, flags: BackupFlags, link: NodeConn
     archive.target.hurry?.('stopped by a signal');
   };
   for (const signal of SIGNALS) process.on(signal, stop);
-  report(`following into ${archive.target.location}: a recovery point every ${intervalMs / 1000}s, kept for ${spanText(keep.forMs)}`);
+  report(
+    `following into ${archive.target.location}: a recovery point every ${intervalMs / 1000}s, kept for ${spanText(keep.forMs)}`,
+  );
   await follower.run();
   return 0;
 }
 
 async function list(archive: BackupArchive, flags: BackupFlags): Promise<number> {
-  const [backups, { points, restorable, ranges: covered }] = [await listBackups(archive), await PointHistory.read(archive)];
+  const [backups, { points, restorable, ranges: covered }] = [
+    await listBackups(archive),
+    await PointHistory.read(archive),
+  ];
   const pendingCount = points.filter(({ timeMs }) => timeMs > (restorable.at(-1)?.timeMs ?? 0)).length;
   const texts = [
     backups.length === 0 ? `there is no backup in ${archive.target.location}` : backupListText(backups).trimEnd(),
@@ -237,7 +250,9 @@ async function verify(archive: BackupArchive, flags: BackupFlags): Promise<numbe
   const manifest = await archive.choose(flags.id);
   const summary = backupSummaryOf(manifest);
   const own = await withProgress('verifying', summary.dataBytes, (add) => findDamage(archive, manifest.shares, add));
-  const verdicts = [`the backup ${manifest.id} is ${own.length === 0 ? `intact: ${countWithNounText(summary.keys, 'key')}` : 'damaged'}`];
+  const verdicts = [
+    `the backup ${manifest.id} is ${own.length === 0 ? `intact: ${countWithNounText(summary.keys, 'key')}` : 'damaged'}`,
+  ];
   const problems = new Set(own);
   const history = flags.id === undefined ? await PointHistory.read(archive) : undefined;
   if (history !== undefined && history.points.length > 0) {
@@ -280,11 +295,15 @@ async function restore(archive: BackupArchive, flags: BackupFlags, link: NodeCon
 
 async function pruneOld(archive: BackupArchive, flags: BackupFlags, link: NodeConnections): Promise<number> {
   const { keep, dryRun: isDryRun, allStores: isForAllStores } = flags;
-  if (keep === undefined) throw new InvalidArgumentError('say how many backups to keep, such as --keep 7, or for how long, such as --keep 7d');
+  if (keep === undefined)
+    throw new InvalidArgumentError(
+      'say how many backups to keep, such as --keep 7, or for how long, such as --keep 7d',
+    );
   const plan = isForAllStores ? undefined : await planIfAnswered(link);
   const report = await prune(archive, { keep, isDryRun, isForAllStores, plan, nowMs: Date.now() });
   const verb = isDryRun ? 'would delete' : 'deleted';
-  const points = report.deletedPoints > 0 ? [`${verb} ${countWithNounText(report.deletedPoints, 'recovery point')}`] : [];
+  const points =
+    report.deletedPoints > 0 ? [`${verb} ${countWithNounText(report.deletedPoints, 'recovery point')}`] : [];
   const total = `${verb} ${sizeText(report.freedBytes)}, keeping ${countWithNounText(report.kept.length, 'backup')}`;
   printReport(flags, report, [...report.deleted.map((id) => `${verb} ${id}`), ...points, total].join('\n'));
   const otherCount = report.ofOtherStores.length;

@@ -143,7 +143,14 @@ describe('pruning backups', () => {
     const id = newBackupId(await archive.folders(), 0);
     const ofOtherStore = { ...(await archive.manifest(incremental)), id, storeId: 1, shares: [] };
     await target.put(`${id}/manifest`, [encodeManifest(ofOtherStore)]);
-    const report = { kept: [id], ofOtherStores: [full, incremental], deleted: [], locked: [], deletedPoints: 0, freedBytes: 0 };
+    const report = {
+      kept: [id],
+      ofOtherStores: [full, incremental],
+      deleted: [],
+      locked: [],
+      deletedPoints: 0,
+      freedBytes: 0,
+    };
     assert.deepEqual(await prune(archive, KEEP_ONE), report);
     assert.equal(target.files.size, 7);
     assert.deepEqual((await prune(archive, { ...KEEP_ONE, isForAllStores: true })).deleted, [full, incremental]);
@@ -160,7 +167,14 @@ describe('pruning backups', () => {
     })(files);
     for (const name of [`${incremental}/running`, `${id}/running`, `${id}/000001.data`]) await target.put(name, []);
     const archive = new BackupArchive(target);
-    const report = { kept: [incremental], ofOtherStores: [], deleted: [], locked: [full, id], deletedPoints: 0, freedBytes: 0 };
+    const report = {
+      kept: [incremental],
+      ofOtherStores: [],
+      deleted: [],
+      locked: [full, id],
+      deletedPoints: 0,
+      freedBytes: 0,
+    };
     assert.deepEqual(await prune(archive, KEEP_ONE), report);
     assert.deepEqual([await problemsOf(archive, full), await problemsOf(archive)], ['', '']);
     locked.clear();

@@ -39,7 +39,13 @@ export class RecordWalk {
   #filter: NameFilter | undefined;
   #filteredDeletedRun = 0;
 
-  constructor(engine: Engine, snapshot: Pick<Snapshot, 'cursor'>, range: KeyRange, blocks?: BlockSource, filter?: NameFilter) {
+  constructor(
+    engine: Engine,
+    snapshot: Pick<Snapshot, 'cursor'>,
+    range: KeyRange,
+    blocks?: BlockSource,
+    filter?: NameFilter,
+  ) {
     this.#engine = engine;
     this.#range = range;
     this.#scanBlocks = blocks instanceof ScanBlockSource ? blocks : undefined;

@@ -35,7 +35,8 @@ export const SNAPSHOT_SUBCOMMANDS: Readonly<Record<'snapshot' | 'keep' | 'close'
     syntax: '[TLS]',
     run(call): void {
       if (isTlsMisspelt(call)) return call.reply.error(SYNTAX_ERROR);
-      if (memberOf(call.node) !== undefined) return call.reply.error(`${TRY_AGAIN_ERROR_CODE} the node is joining a ring`);
+      if (memberOf(call.node) !== undefined)
+        return call.reply.error(`${TRY_AGAIN_ERROR_CODE} the node is joining a ring`);
       const [share, snapshot] = [backupPartitionOf(call.node, 0), randomUUID()];
       call.server.backups.snapshots.hold(snapshot, share);
       call.waitForAll();

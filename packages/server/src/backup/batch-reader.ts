@@ -136,7 +136,8 @@ export class BatchReader {
       const walk = await lookups.find(encoded);
       const [id, keepsSiblings] = [walk && pagedIdAt(walk, this.#wallMs), this.#node.keepsSiblings(db)];
       const number = walk === undefined ? 0 : readHighestVersionVectorStamp(walk.recordBytes, walk.recordStart);
-      const mark = (kind: number): void => this.#add({ kind, number, key, value: NO_BYTES }, { db, position, hash: 0 }, 0);
+      const mark = (kind: number): void =>
+        this.#add({ kind, number, key, value: NO_BYTES }, { db, position, hash: 0 }, 0);
       const mayPatch = id && !keepsSiblings && earlier?.shares.some((share) => shareContains(share, db, position));
       if (walk === undefined || !this.#isLive(walk, keepsSiblings)) mark(DELETED_MARK_KIND);
       else if (mayPatch && before && (await this.#hadCollection(before, encoded, id))) {

@@ -59,8 +59,8 @@ export class SnapshotLookups {
   }
 
   /**
-   * Yields the pages in a range that differ from those of an earlier snapshot, in ascending order. It yields `undefined`
-   * for each other record that it visits, so that the caller can pause.
+   * Yields the pages in a range that differ from those of an earlier snapshot, in ascending order. It yields
+   * `undefined` for each other record that it visits, so that the caller can pause.
    */
   async *pagesChangedSince(earlier: SnapshotLookups, range: KeyRange): AsyncGenerator<ChangedPage | undefined> {
     const now = this.#walkOver(this.#sourcesUnsharedWith(earlier), range);
@@ -88,7 +88,9 @@ export class SnapshotLookups {
     if (this.#unshared?.other === other) return this.#unshared.sources;
     const [own, theirs] = [this.#snapshot, other.#snapshot];
     const frozen = new Set(theirs.memtables.flatMap(({ memtable, batch }) => (batch === -1 ? [memtable] : [])));
-    const holes = new Map(theirs.runs.flatMap(({ tables }) => tables.map(({ table, placed }) => [table, placed.holes])));
+    const holes = new Map(
+      theirs.runs.flatMap(({ tables }) => tables.map(({ table, placed }) => [table, placed.holes])),
+    );
     const runs = own.runs.map((run) => ({
       ...run,
       tables: run.tables.filter(({ table, placed }) => !isDeepStrictEqual(holes.get(table), placed.holes)),

@@ -135,7 +135,18 @@ tests:
         values: '60x1440 86400x159'
       - series: 'torc_last_backup_timestamp_seconds{job="never", instance="a"}'
         values: '0x1600'
+      - { series: 'torc_last_recovery_point_timestamp_seconds{job="never", instance="a"}', values: '0x1600' }
+      - { series: 'torc_last_recovery_point_timestamp_seconds{job="stale", instance="a"}', values: '60x1600' }
+      - { series: 'torc_last_backup_timestamp_seconds{job="followed", instance="a"}', values: '60x1600' }
+      - { series: 'torc_last_recovery_point_timestamp_seconds{job="followed", instance="a"}', values: '0+60x1600' }
     alert_rule_test:
+      - eval_time: 11m
+        alertname: TorcRecoveryPointOld
+        exp_alerts:
+          - exp_labels: { job: stale, severity: ticket }
+            exp_annotations: { summary: 'the newest recovery point of stale is 10m 0s old' }
+      - eval_time: 1590m
+        alertname: TorcRecoveryPointOld
       - eval_time: 1590m
         alertname: TorcBackupOld
         exp_alerts:

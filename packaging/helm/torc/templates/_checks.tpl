@@ -67,6 +67,9 @@
 {{- end -}}
 
 {{- with .Values.backup -}}
+  {{- if and .follow.enabled (not .enabled) -}}
+    {{- fail "backup.follow.enabled needs backup.enabled" -}}
+  {{- end -}}
   {{- if and .enabled (not .location) (not .existingSecret) -}}
     {{- fail "backup.location is not set: give it as s3://bucket/prefix" -}}
   {{- end -}}

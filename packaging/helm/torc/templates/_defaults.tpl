@@ -18,7 +18,7 @@ persistence: { size: 20Gi, storageClass: '' }
 cache: { policy: noeviction }
 auth: { password: '', acl: '' }
 tls: { enabled: false }
-backup: { schedule: 0 2 * * *, keep: 7, resources: {} }
+backup: { schedule: 0 2 * * *, keep: 7, follow: { enabled: false, keep: 7d }, resources: {} }
 metrics: { serviceMonitor: {} }
 autoscaling: { enabled: false, minNodes: 3, maxNodes: 9 }
 http: { extraHosts: [] }

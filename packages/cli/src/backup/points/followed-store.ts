@@ -185,7 +185,8 @@ export class FollowedStore {
 function shareFinderOf(shares: readonly BackupPlanPartition[]): (name: PlacedKey) => BackupPlanPartition {
   let last: BackupPlanPartition | undefined;
   return ({ db, place }) => {
-    const contains = (share: BackupPlanPartition): boolean => shareContains(share, db, place % HASH_RING_POSITION_COUNT);
+    const contains = (share: BackupPlanPartition): boolean =>
+      shareContains(share, db, place % HASH_RING_POSITION_COUNT);
     if (last === undefined || !contains(last)) last = shares.find(contains);
     if (last === undefined) throw new BackupError(`the snapshot lacks a part of database ${db}`);
     return last;

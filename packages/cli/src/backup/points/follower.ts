@@ -2,7 +2,8 @@
  * `torc backup follow`: takes a recovery point at each interval. In the background it copies the snapshots of some
  * points into backups, and prunes.
  *
- * 1. The branch moves on only when a point is durable. After any failure, the next attempt starts from the same cursors.
+ * 1. The branch moves on only when a point is durable. After any failure, the next attempt starts from the same
+ *    cursors.
  * 2. The location has the state of the branch's snapshot, so that collections can be stored as patches to it.
  * 3. A point whose changes are unknown has no predecessor. It and its successors count only once a backup has the state
  *    of one of them.
@@ -160,12 +161,18 @@ export class BackupFollower {
         await this.#replaceBranch(undefined);
         throw new TransientBackupError('the number of databases has changed');
       }
-      const branch = await (names === undefined ? this.#beginBranch(cursor, snapshot) : this.#extendBranch(cursor, snapshot, names));
+      const branch = await (names === undefined
+        ? this.#beginBranch(cursor, snapshot)
+        : this.#extendBranch(cursor, snapshot, names));
       this.#confirmedMs = snapshot.timeMs;
       this.#startBackground(this.#isBackupDue(branch) ? branch : undefined);
       // Writes that are still hints are in no point.
       if (branch.backup === undefined || Object.keys(snapshot.plan.hints).length > 0) return;
-      await this.#link.broadcast(snapshot.plan, ['TORC.BACKUP', 'POINT', String(Math.max(0, Date.now() - snapshot.timeMs))]);
+      await this.#link.broadcast(snapshot.plan, [
+        'TORC.BACKUP',
+        'POINT',
+        String(Math.max(0, Date.now() - snapshot.timeMs)),
+      ]);
     } finally {
       await Promise.all(taken.map(({ kept }) => kept.release()));
     }
@@ -197,7 +204,13 @@ export class BackupFollower {
   async #beginBranch(cursors: FeedCursors, snapshot: TimedSnapshot): Promise<Branch> {
     await this.#write(undefined, cursors, snapshot, snapshot.settings, undefined);
     snapshot.kept.retain();
-    const branch = { pointMs: snapshot.timeMs, cursors, snapshot, backup: undefined, added: { points: 0, sizeBytes: 0 } };
+    const branch = {
+      pointMs: snapshot.timeMs,
+      cursors,
+      snapshot,
+      backup: undefined,
+      added: { points: 0, sizeBytes: 0 },
+    };
     await this.#replaceBranch(branch);
     return branch;
   }
@@ -286,8 +299,13 @@ export class BackupFollower {
       const manifest = await new BackupCreator(link, this.#archive, options).run();
       const { id, keys, addedBytes } = backupSummaryOf(manifest);
       [branch.backup, this.#takesOver, this.#backupRetry] = [backupFieldOf(manifest), false, { failures: 0, dueMs: 0 }];
-      branch.added = { points: branch.added.points - added.points, sizeBytes: branch.added.sizeBytes - added.sizeBytes };
-      report(`created the backup ${id} of the recovery point ${timeText(pointMs)}: ${countWithNounText(keys, 'key')}, ${sizeText(addedBytes)} added`);
+      branch.added = {
+        points: branch.added.points - added.points,
+        sizeBytes: branch.added.sizeBytes - added.sizeBytes,
+      };
+      report(
+        `created the backup ${id} of the recovery point ${timeText(pointMs)}: ${countWithNounText(keys, 'key')}, ${sizeText(addedBytes)} added`,
+      );
     } catch (error) {
       if (error instanceof WrongStore) throw error;
       this.#warnOfFailure('create a backup', error);
@@ -313,7 +331,9 @@ export class BackupFollower {
       const options = { keep: { forMs: keepMs }, sparesCreated: true, isDryRun: false, nowMs: Date.now() };
       const { deleted, deletedPoints, freedBytes } = await prune(this.#archive, options);
       if (freedBytes === 0) return;
-      report(`pruned ${countWithNounText(deletedPoints, 'recovery point')} and ${countWithNounText(deleted.length, 'backup')}: ${sizeText(freedBytes)}`);
+      report(
+        `pruned ${countWithNounText(deletedPoints, 'recovery point')} and ${countWithNounText(deleted.length, 'backup')}: ${sizeText(freedBytes)}`,
+      );
     } catch (error) {
       this.#warnOfFailure('prune', error);
     }

@@ -68,7 +68,10 @@ export function mergePoints(
 }
 
 /** Reads all entries to count them, which also shows that every change fits the state before it. */
-export async function stateOfPoint({ point, manifest, settings, shares }: OpenPoint, onRead: PointReading['onRead']): Promise<StoredState> {
+export async function stateOfPoint(
+  { point, manifest, settings, shares }: OpenPoint,
+  onRead: PointReading['onRead'],
+): Promise<StoredState> {
   const counted = await inParallel(shares, SHARES_AT_ONCE, async (share): Promise<StoredShare> => {
     const keys: Record<string, number> = {};
     let dataBytes = 0;

@@ -70,7 +70,9 @@ export class ScratchTarget implements BackupTarget, AsyncDisposable {
       await work(await (this.#file ??= openUnnamed(this.location)));
     } catch (error) {
       if (errorCodeOf(error) === '') throw error;
-      throw new BackupError(`cannot use a temporary file: ${(error as Error).message}; set TMPDIR to another directory`);
+      throw new BackupError(
+        `cannot use a temporary file: ${(error as Error).message}; set TMPDIR to another directory`,
+      );
     }
   }
 }

@@ -11,7 +11,9 @@ import { findDamagedPoints } from '../../../src/backup/points/verify-points.ts';
 import { prune, type PruneOptions } from '../../../src/backup/prune.ts';
 import { MemoryTarget } from '../memory-target.ts';
 
-/** The point at 30 is a write whose reply was lost. The comparisons at 100 and 110 began after a flush, and one failed. */
+/**
+ * The point at 30 is a write whose reply was lost. The comparisons at 100 and 110 began after a flush, and one failed.
+ */
 const POINTS: readonly (readonly [time: number, previous: number, gapFrom?: number])[] = [
   [10, 0],
   [20, 10],
@@ -34,7 +36,12 @@ class Location extends MemoryTarget {
     const location = new Location();
     let backup: string | null = null;
     for (const [time, previous, gapFrom = 0] of POINTS) {
-      const times = { timeMs: time * 1000, takenMs: time * 1000 + 50, previousMs: previous * 1000, gapFromMs: gapFrom * 1000 };
+      const times = {
+        timeMs: time * 1000,
+        takenMs: time * 1000 + 50,
+        previousMs: previous * 1000,
+        gapFromMs: gapFrom * 1000,
+      };
       if (previous === 0) backup = null;
       await writePoint(location.archive, times, { cursors: {}, backup, hints: {}, unreachable: [] }, undefined);
       if (BACKED_UP.includes(time)) backup = await location.addBackup(time, true);
@@ -43,7 +50,10 @@ class Location extends MemoryTarget {
   }
 
   async addBackup(time: number, isOfPoint: boolean): Promise<string> {
-    const [id, point] = [newBackupId([], time * 1000), isOfPoint ? { timeMs: time * 1000, emptyShares: [] } : undefined];
+    const [id, point] = [
+      newBackupId([], time * 1000),
+      isOfPoint ? { timeMs: time * 1000, emptyShares: [] } : undefined,
+    ];
     const manifest = { id, storeId: 1, startedMs: time * 1000, hints: {}, unreachable: [], shares: [], point };
     await this.put(`${id}/manifest`, [encodeManifest(manifest as unknown as Manifest)]);
     return id;

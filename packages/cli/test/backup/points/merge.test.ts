@@ -85,11 +85,17 @@ test('more points than one merge takes give the state of the model, in each shar
     const share = { databases: [0, 1], first, last: first + 2 ** 29 - 1 };
     const keys = KEYS.filter((key) => first <= nameOf(key).place && nameOf(key).place <= share.last);
     const state = applyChanges(streamOf(keys.flatMap((key) => backup.get(key) ?? [])), run.readShare(share));
-    assert.deepEqual(await rowsIn(state), keys.flatMap((key) => rowsOf(model, key)));
+    assert.deepEqual(
+      await rowsIn(state),
+      keys.flatMap((key) => rowsOf(model, key)),
+    );
   }
 });
 
 test('a patch without an earlier value is damage', async () => {
-  const patch = streamOf([[PATCHED_MARK_KIND, 1, 'key', ''], [LIST, 0, 'key', 'head']]);
+  const patch = streamOf([
+    [PATCHED_MARK_KIND, 1, 'key', ''],
+    [LIST, 0, 'key', 'head'],
+  ]);
   await assert.rejects(rowsIn(applyChanges(streamOf([]), patch)), /DamagedBackup: .* its earlier value is missing/);
 });
