@@ -47,13 +47,13 @@ export class ChangeRun {
   static async merge<Source>(
     scratch: ScratchTarget,
     sources: readonly Source[],
-    open: (sources: readonly Source[]) => Promise<EntryReader[]>,
+    open: (sources: readonly Source[]) => EntryReader[] | Promise<EntryReader[]>,
   ): Promise<ChangeRun> {
     const runs: ChangeRun[] = [];
     for (let at = 0; at === 0 || at < sources.length; at += MAX_MERGED_STREAMS)
       runs.push(await ChangeRun.write(scratch, mergeChanges(await open(sources.slice(at, at + MAX_MERGED_STREAMS)))));
     if (runs.length === 1) return runs[0] as ChangeRun;
-    return ChangeRun.merge(scratch, runs, async (group) => group.map((run) => run.read()));
+    return ChangeRun.merge(scratch, runs, (group) => group.map((run) => run.read()));
   }
 
   has(db: number): boolean {

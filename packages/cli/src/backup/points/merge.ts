@@ -83,7 +83,7 @@ export class EntryChunk {
 async function* merge(readers: readonly EntryReader[], keepsMarks: boolean): EntryChunks {
   const chunk = new EntryChunk();
   const queue: Stream[] = [];
-  for (const [rank, cursor] of (await Promise.all(readers.map(KeyCursor.open))).entries())
+  for (const [rank, cursor] of (await Promise.all(readers.map((reader) => KeyCursor.open(reader)))).entries())
     enqueue(queue, { cursor, rank });
   for (let newest = queue.pop(); newest !== undefined; newest = queue.pop()) {
     const { cursor } = newest;
@@ -122,7 +122,7 @@ function keyOf({ cursor }: Stream): MarkedKey {
 }
 
 /** `group` has the streams at one key, newest first, and begins with a patch. */
-async function* patched(group: readonly Stream[], keepsMarks: boolean): AsyncGenerator<EncodedBackupEntry> {
+async function* patched(group: readonly Stream[], keepsMarks: boolean): AsyncGenerator<EncodedBackupEntry, void, void> {
   const key = keyOf(group[0] as Stream);
   const bottom = group.find((stream) => keyOf(stream).kind !== PATCHED_MARK_KIND);
   const patches = group.slice(0, bottom && group.indexOf(bottom)).map(({ cursor }) => cursor);
@@ -142,7 +142,7 @@ async function* patched(group: readonly Stream[], keepsMarks: boolean): AsyncGen
 }
 
 /** Yields the newest version of each page in ascending order, and then the newest head. The first cursor is newest. */
-async function* newestPages(cursors: readonly KeyCursor[]): AsyncGenerator<EncodedBackupEntry> {
+async function* newestPages(cursors: readonly KeyCursor[]): AsyncGenerator<EncodedBackupEntry, void, void> {
   const next = (cursor: KeyCursor): Promise<EncodedBackupEntry> => cursor.entry() as Promise<EncodedBackupEntry>;
   const numberOf = ({ kind, number }: BackupEntry): number => (kind === COLLECTION_PAGE_VALUE_TYPE ? number : Infinity);
   const entries = await Promise.all(cursors.map(next));

@@ -21,7 +21,7 @@ export interface PointReading {
   readonly archive: BackupArchive;
   readonly scratch: ScratchTarget;
   /** Receives the sizes of the files and entries that were read. It may throw to end the work. */
-  onRead(sizeBytes: number): void;
+  readonly onRead: (sizeBytes: number) => void;
 }
 
 export interface OpenPoint {

@@ -31,8 +31,8 @@ export class ScratchTarget implements BackupTarget, AsyncDisposable {
     return String((this.#nameCount += 1));
   }
 
-  async list(): Promise<BackupTargetFileInfo[]> {
-    return [];
+  list(): Promise<BackupTargetFileInfo[]> {
+    return Promise.resolve([]);
   }
 
   async get(name: string): Promise<Uint8Array | undefined> {
@@ -57,8 +57,8 @@ export class ScratchTarget implements BackupTarget, AsyncDisposable {
     this.#files.set(name, { offset, length });
   }
 
-  async delete(name: string): Promise<void> {
-    this.#files.delete(name);
+  delete(name: string): Promise<void> {
+    return Promise.resolve(void this.#files.delete(name));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

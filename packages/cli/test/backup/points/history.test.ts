@@ -76,7 +76,7 @@ class Location extends MemoryTarget {
   choose(time: number | undefined): Promise<number | string | undefined> {
     return chooseState(this.archive, undefined, time && time * 1000).then(
       ({ lineage }) => lineage && (lineage.points.at(-1)?.timeMs ?? 0) / 1000,
-      (error: Error) => error.message,
+      (error: unknown) => (error as Error).message,
     );
   }
 

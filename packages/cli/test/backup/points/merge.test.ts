@@ -80,7 +80,7 @@ test('more points than one merge takes give the state of the model, in each shar
     KEYS.filter(() => random.below(15) === 0).flatMap((key) => change(model, key, random)),
   );
   await using scratch = new ScratchTarget(10_000);
-  const run = await ChangeRun.merge(scratch, points, async (group) => group.map(streamOf));
+  const run = await ChangeRun.merge(scratch, points, (group) => group.map(streamOf));
   for (let first = 0; first < 2 ** 32; first += 2 ** 29) {
     const share = { databases: [0, 1], first, last: first + 2 ** 29 - 1 };
     const keys = KEYS.filter((key) => first <= nameOf(key).place && nameOf(key).place <= share.last);
