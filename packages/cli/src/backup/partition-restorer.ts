@@ -7,6 +7,7 @@ import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
 import {
   encodeSiblings,
   isLastBackupEntryOfKey,
+  isMark,
   MAX_ENTRY_SIBLINGS,
   PAGED_COLLECTION_ENTRY_KIND,
   readSiblings,
@@ -21,7 +22,7 @@ import { FullBudget } from './backup-error.ts';
 import type { EncodedBackupEntry } from './layer.ts';
 import { BATCH_BYTES, BATCH_ENTRIES, type Place, placeFinderOf } from './live-keys.ts';
 import { type NodeConnections, retryOnTransientBackupError, type Words } from './node-connections.ts';
-import { type EntryReader, hasExpired, isSelected, type KeySelection, type StoredShare } from './stored-state.ts';
+import { type EntryReader, hasExpired, type KeySelection, selectedEntryFilter, type StoredShare } from './stored-state.ts';
 
 const ARGUMENT_BYTES: number = 512 * 1024;
 
@@ -52,6 +53,8 @@ export class PartitionRestorer {
   #place: Place = { db: 0, first: 0 };
   /** The entry that began the collection whose pages are being sent. */
   #owner: EncodedBackupEntry | undefined;
+  /** In an undo, the mark of the key whose entries are being sent. */
+  #mark: EncodedBackupEntry | undefined;
   /** A RESTORE request without pages. It keeps the node from discarding a partially restored collection. */
   #keepAliveRequest: Words | undefined;
 
@@ -69,20 +72,20 @@ export class PartitionRestorer {
   async #send(plan: BackupPlan): Promise<void> {
     const placeOf = placeFinderOf(plan);
     const reader = this.#share.open();
-    let [count, wholeCount, readBytes, isWanted] = [0, this.#safeCount, 0, false];
+    let [count, wholeCount, readBytes] = [0, this.#safeCount, 0];
+    const isWanted = selectedEntryFilter(this.#job);
     const flush = async (): Promise<void> => {
       await this.#flush();
       this.#safeCount = wholeCount;
       this.#report(readBytes);
     };
     this.#clearBatch();
-    this.#owner = undefined;
+    [this.#owner, this.#mark] = [undefined, undefined];
     for (let entries = await this.#take(reader); entries.length > 0; entries = await this.#take(reader)) {
       for (const entry of entries) {
         count += 1;
         readBytes += entry.bytes.length;
-        if (entry.kind !== COLLECTION_PAGE_VALUE_TYPE) isWanted = isSelected(this.#job, entry);
-        const isSkipped = count <= this.#safeCount || !isWanted;
+        const isSkipped = !isWanted(entry) || count <= this.#safeCount;
         // Skipping may take minutes, so first send the pending batch, which completes the partially restored
         // collection.
         if (isSkipped && this.#keepAliveRequest !== undefined) await flush();
@@ -105,6 +108,8 @@ export class PartitionRestorer {
   #add(entry: EncodedBackupEntry, place: Place): void {
     this.#place = place;
     if (isLastBackupEntryOfKey(entry.kind)) this.#batchKeys.push(entry);
+    if (isLastBackupEntryOfKey(entry.kind)) this.#mark = undefined;
+    else if (isMark(entry.kind)) this.#mark = entry;
     if (entry.kind === SIBLINGS_ENTRY_KIND) this.#addSiblings(entry);
     else {
       this.#batch.raw(entry.bytes);
@@ -134,6 +139,7 @@ export class PartitionRestorer {
     for (const [index, entry] of this.#batchKeys.entries())
       this.#job.onKey(entry, kept.has(index) ? 'kept' : hasExpired(entry, nowMs) ? 'expired' : 'written');
     this.#clearBatch();
+    if (this.#mark !== undefined) this.#batch.raw(this.#mark.bytes);
     if (this.#owner === undefined) return;
     writeEntry(this.#batch, { ...this.#owner, number: token });
     this.#keepAliveRequest = this.#requestFor(this.#batch.written.slice());

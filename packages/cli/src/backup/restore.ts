@@ -1,6 +1,5 @@
 /** `torc backup restore`: checks the target, sets its layouts, and writes keys, settings and users. */
 import { setTimeout as sleep } from 'node:timers/promises';
-import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import { isLastBackupEntryOfKey } from '@torc/server/backup/entry';
 import type { DatabaseStatus } from '@torc/server/status';
@@ -16,7 +15,7 @@ import { type NodeConnections, retryOnTransientBackupError } from './node-connec
 import { type KeyOutcome, PartitionRestorer, type RestoreJob } from './partition-restorer.ts';
 import { restoreIndexes } from './restore-indexes.ts';
 import { restoreLevels } from './restore-levels.ts';
-import { hasExpired, isSelected, type KeySelection, type StoredShare, type StoredState } from './stored-state.ts';
+import { hasExpired, type KeySelection, selectedEntryFilter, type StoredShare, type StoredState } from './stored-state.ts';
 
 const SHARES_AT_ONCE = 8;
 /** Followers count their keys a moment after a flush, so a target with keys is checked again after this pause. */
@@ -211,15 +210,11 @@ export class BackupRestorer {
   ): Promise<void> {
     await inParallel(this.shares, SHARES_AT_ONCE, async (share) => {
       const reader = share.open();
-      let isWanted = false;
+      const isWanted = selectedEntryFilter(this.#selection);
       for (let entries = await reader.take(); entries.length > 0; entries = await reader.take()) {
         this.#link.throwIfCancelled();
-        const selected = entries.filter((entry) => {
-          onDone(entry.bytes.length);
-          if (entry.kind !== COLLECTION_PAGE_VALUE_TYPE) isWanted = isSelected(this.#selection, entry);
-          return isWanted;
-        });
-        await onEntries(selected);
+        for (const { bytes } of entries) onDone(bytes.length);
+        await onEntries(entries.filter(isWanted));
       }
     });
   }

@@ -1,7 +1,8 @@
 /** A state of a store that a location holds, as a restore reads it. */
 import { equalBytes } from '@torc/base/bytes';
+import { COLLECTION_PAGE_VALUE_TYPE } from '@torc/base/record/value-type';
 import type { BackupPartition } from '@torc/server/backup/backup-partition';
-import { type BackupEntry, isLastBackupEntryOfKey } from '@torc/server/backup/entry';
+import { type BackupEntry, isLastBackupEntryOfKey, isMark } from '@torc/server/backup/entry';
 import type { BackupArchive } from './archive.ts';
 import { type EncodedBackupEntry, IncrementalLayerReader } from './layer.ts';
 import type { Manifest } from './manifest.ts';
@@ -42,7 +43,7 @@ export function stateOfBackup(archive: BackupArchive, manifest: Manifest): Store
 
 /** Whether the entry is the last one of its key, and that key has expired. */
 export function hasExpired({ kind, number }: BackupEntry, nowMs: number): boolean {
-  return isLastBackupEntryOfKey(kind) && number !== 0 && number <= nowMs;
+  return isLastBackupEntryOfKey(kind) && !isMark(kind) && number !== 0 && number <= nowMs;
 }
 
 /** The keys that a restore or an undo applies to. */
@@ -53,6 +54,12 @@ export interface KeySelection {
 
 export function isSelected({ databases, prefix }: KeySelection, { db, key }: Pick<BackupEntry, 'db' | 'key'>): boolean {
   return databases.includes(db) && (prefix === undefined || hasPrefix(key, prefix));
+}
+
+/** Returns a test for the consecutive entries of one stream. A page counts as its key does. */
+export function selectedEntryFilter(selection: KeySelection): (entry: BackupEntry) => boolean {
+  let isWanted = false;
+  return (entry) => (entry.kind === COLLECTION_PAGE_VALUE_TYPE ? isWanted : (isWanted = isSelected(selection, entry)));
 }
 
 function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {

@@ -20,7 +20,7 @@ import { BackupFollower } from '../backup/points/follower.ts';
 import { PointHistory } from '../backup/points/history.ts';
 import { ScratchTarget } from '../backup/points/scratch-target.ts';
 import { findDamagedPoints } from '../backup/points/verify-points.ts';
-import { explainedTimeText, parseTime, spanText } from '../backup/times.ts';
+import { explainedTimeText, parseTime, spanText, timeText } from '../backup/times.ts';
 import {
   coveredRangesText,
   undeliveredHintWarnings,
@@ -31,8 +31,14 @@ import {
 } from '../backup/summary.ts';
 import type { BackupTarget } from '../backup/target.ts';
 import { findDamage } from '../backup/verify.ts';
+import { requireCurrentRelease } from '../backup/live-keys.ts';
+import { UndoPlan, type UndoResult } from '../backup/undo/undo.ts';
+import { findUndoPoints } from '../backup/undo/undo-points.ts';
+import { undoPlanText, undoReportOf, undoResultText } from '../backup/undo/undo-text.ts';
+import type { UndoWindow } from '../backup/undo/verdict.ts';
+import { confirm } from '../confirm.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
-import { parseDuration, parseInteger } from '../flags/flag-values.ts';
+import { integerParser, parseDuration, parseInteger } from '../flags/flag-values.ts';
 import { addNodeConnectionOptions, type NodeConnectionFlags } from '../flags/node-flags.ts';
 import { EXIT_FAILED, runAndPrintExpectedErrors } from '../keys/with-store.ts';
 import { printJson } from '../print-json.ts';
@@ -55,6 +61,10 @@ interface BackupFlags extends NodeConnectionFlags {
   readonly replace: boolean;
   readonly keepLayouts: boolean;
   readonly at?: number;
+  readonly from?: number;
+  readonly to?: number;
+  readonly db?: number;
+  readonly yes: boolean;
   readonly every?: number;
   readonly keep?: PruneOptions['keep'];
   readonly dryRun: boolean;
@@ -64,7 +74,7 @@ interface BackupFlags extends NodeConnectionFlags {
 
 type Action = (archive: BackupArchive, flags: BackupFlags, link: NodeConnections) => Promise<number>;
 
-const ACTIONS = { create, follow, list, verify, restore, prune: pruneOld } as const satisfies Record<string, Action>;
+const ACTIONS = { create, follow, list, verify, restore, undo, prune: pruneOld } as const satisfies Record<string, Action>;
 
 const S3_LOCATION = /^s3:\/\//i;
 
@@ -76,6 +86,7 @@ const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 /** The options that belong to some actions only. */
 function actionOptions(): (readonly [Option, readonly string[]])[] {
   const flag = (name: string, about: string): Option => new Option(name, about).default(false);
+  const time = (name: string, about: string): Option => new Option(name, about).argParser((text) => parseTime(text, Date.now()));
   return [
     [flag('--full', 'copy everything, instead of the changes since the newest backup'), ['create']],
     [flag('--verify', 'read the backup back before it counts, and copy damaged parts again'), ['create']],
@@ -85,8 +96,7 @@ function actionOptions(): (readonly [Option, readonly string[]])[] {
       ['follow'],
     ],
     [
-      new Option('--at <time>', 'the last recovery point before this time, such as "10m ago" or 2027-01-09T14:30:05Z')
-        .argParser((text) => parseTime(text, Date.now()))
+      time('--at <time>', 'the last recovery point before this time, such as "10m ago" or 2027-01-09T14:30:05Z')
         .conflicts('id'),
       ['restore'],
     ],
@@ -97,7 +107,7 @@ function actionOptions(): (readonly [Option, readonly string[]])[] {
       ),
       ['restore'],
     ],
-    [new Option('--prefix <prefix>', 'only the keys that begin with this, without users and settings'), ['restore']],
+    [new Option('--prefix <prefix>', 'only the keys that begin with this, without users and settings'), ['restore', 'undo']],
     [flag('--users', 'add missing users even if the target has keys').conflicts(['databases', 'prefix']), ['restore']],
     [flag('--resume', 'accept a target that has keys, and keep them').conflicts('replace'), ['restore']],
     [flag('--replace', 'accept a target that has keys, and overwrite those that the backup has'), ['restore']],
@@ -110,7 +120,11 @@ function actionOptions(): (readonly [Option, readonly string[]])[] {
       ['follow', 'prune'],
     ],
     [flag('--all-stores', 'also count and delete the backups of other stores'), ['prune']],
-    [flag('--dry-run', 'only show what would be done'), ['restore', 'prune']],
+    [flag('--dry-run', 'only show what would be done'), ['restore', 'undo', 'prune']],
+    [time('--from <time>', 'the start of the window whose changes are undone'), ['undo']],
+    [time('--to <time>', 'the end of that window, or "now"'), ['undo']],
+    [new Option('--db <number>', 'only this database').argParser(integerParser(0, 255)), ['undo']],
+    [flag('--yes', 'do not ask for confirmation'), ['undo']],
   ];
 }
 
@@ -126,9 +140,9 @@ function parseKeep(text: string): PruneOptions['keep'] {
 
 export function backupCommand(): Command {
   const command = new Command('backup')
-    .summary('back up once or continuously, and restore')
+    .summary('back up once or continuously, restore, or undo a mistake')
     .description(
-      'Back up a node or a ring while it serves, and restore the backup into a node or a ring of any size. A backup stores only the changes since the newest one in its location, and can be restored by itself. The action follow keeps running, and adds a recovery point every few seconds.',
+      'Back up a node or a ring while it serves, and restore the backup into a node or a ring of any size. A backup stores only the changes since the newest one in its location, and can be restored by itself. The action follow keeps running, and adds a recovery point every few seconds. With those, undo returns the keys that changed in a window of time to their earlier state, on the running store.',
     )
     .addArgument(new Argument('<action>').choices(Object.keys(ACTIONS)))
     .argument('<location>', 'a directory, or s3://bucket/prefix')
@@ -293,6 +307,44 @@ async function restore(archive: BackupArchive, flags: BackupFlags, link: NodeCon
   return report.problems.length === 0 ? 0 : EXIT_FAILED;
 }
 
+async function undo(archive: BackupArchive, flags: BackupFlags, link: NodeConnections): Promise<number> {
+  const { from: fromMs, to: toMs, db, json } = flags;
+  if (fromMs === undefined || toMs === undefined)
+    throw new InvalidArgumentError('name the window to undo, such as --from "10m ago" --to "5m ago"');
+  warn(`--from is ${explainedTimeText(fromMs, Date.now())}`);
+  warn(`--to is ${explainedTimeText(toMs, Date.now())}`);
+  if (fromMs >= toMs) throw new InvalidArgumentError('--from must be earlier than --to');
+  const store = await link.firstPlan();
+  requireCurrentRelease(store, 'torc backup undo');
+  if (db !== undefined && !store.databases.some((one) => one.db === db)) throw new BackupError(`there is no database ${db}`);
+  const options = { fromMs, toMs, db, prefix: flags.prefix === undefined ? undefined : Buffer.from(flags.prefix) };
+  const points = await findUndoPoints(link, archive, options, warn);
+  await using scratch = new ScratchTarget();
+  const plan = await withProgress('comparing', undefined, (onRead) => UndoPlan.make(link, { archive, scratch, onRead }, points, options));
+  const pointMs = points.before.timeMs;
+  if (!json) process.stdout.write(`${printable(undoPlanText(pointMs, plan.lists, Date.now()))}\n`);
+  for (const warning of points.warnings) warn(warning);
+  const isWanted = plan.changeCount > 0 && !flags.dryRun;
+  const isConfirmed = isWanted && (flags.yes || (!json && (await confirm('Proceed?')) === true));
+  const result = isConfirmed ? await applyUndo(plan, link, archive, options) : undefined;
+  const unchanged = plan.changeCount === 0 ? 'There is nothing to undo.' : 'Nothing was changed.';
+  printReport(flags, undoReportOf(options, pointMs, plan.lists, result), result ? undoResultText(result) : unchanged);
+  if (isWanted && !isConfirmed && (json || !process.stdin.isTTY)) warn('to undo without confirmation, add --yes');
+  for (const problem of result?.problems ?? []) warn(problem);
+  return isWanted === isConfirmed && (result?.problems.length ?? 0) === 0 ? 0 : EXIT_FAILED;
+}
+
+async function applyUndo(plan: UndoPlan, link: NodeConnections, { target }: BackupArchive, { fromMs, toMs }: UndoWindow): Promise<UndoResult> {
+  cancelOnSignal(link, target);
+  try {
+    return await withProgress('undoing', undefined, (add) => plan.apply(add));
+  } catch (error) {
+    if (!(error instanceof BackupError)) throw error;
+    const again = `--from ${timeText(fromMs)} --to ${timeText(toMs)}`;
+    throw new BackupError(`${error.message}\nThe undo is incomplete. To continue it, repeat it with ${again}`);
+  }
+}
+
 async function pruneOld(archive: BackupArchive, flags: BackupFlags, link: NodeConnections): Promise<number> {
   const { keep, dryRun: isDryRun, allStores: isForAllStores } = flags;
   if (keep === undefined)
@@ -343,7 +395,7 @@ function cancelOnSignal(link: NodeConnections, target: BackupTarget): void {
 
 function withProgress<T>(
   label: string,
-  totalBytes: number,
+  totalBytes: number | undefined,
   work: (add: (sizeBytes: number) => void) => Promise<T>,
 ): Promise<T> {
   const state = { doneBytes: 0, totalBytes };

@@ -2,9 +2,9 @@
  * The steps common to all membership changes: show the plan, ask for confirmation, apply it, and wait for completion.
  */
 import process from 'node:process';
-import { createInterface } from 'node:readline/promises';
 import type { StartedMembershipChange, RefusedTopologyChange, ChangePlanWithDuration } from '@torc/server/status';
 import type { NodeConnectionFlags } from '../flags/node-flags.ts';
+import { confirm } from '../confirm.ts';
 import { printJson } from '../print-json.ts';
 import { sendAdminCommandForJson, MembershipChangePoller } from './ask-changes.ts';
 import { changeResultText, changesStartedText, isChangeInProgress } from './change-text.ts';
@@ -96,15 +96,4 @@ async function askWhichToShard(order: readonly string[], plan: ChangePlanWithDur
     if (answer) chosen.push(db);
   }
   return chosen;
-}
-
-/** Asks a question. Returns `undefined` if standard input is not a terminal, or if the user aborts. */
-async function confirm(question: string): Promise<boolean | undefined> {
-  if (!process.stdin.isTTY) return undefined;
-  const terminal = createInterface({ input: process.stdin, output: process.stderr });
-  const closed = new Promise<undefined>((resolve) => void terminal.once('close', () => resolve(undefined)));
-  // Ctrl-C and Ctrl-D close the interface, and some Node versions then reject the pending question.
-  const answer = await Promise.race([terminal.question(`${question} [y/N] `).catch(() => undefined), closed]);
-  terminal.close();
-  return answer === undefined ? undefined : /^y(es)?$/i.test(answer.trim());
 }

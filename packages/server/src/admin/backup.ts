@@ -176,9 +176,9 @@ export const torcBackupCommand: ServerContainerCommand = {
       flags: ['denyoom', 'admin', 'no_multi'],
       everyKeyAccess: KEY_WRITE_PERMISSION,
       summary:
-        'Writes entries of a backup into one partition, and returns a token if a collection is unfinished. ADD also returns which keys it kept.',
+        'Writes entries of a backup into one partition, and returns a token if a collection is unfinished. ADD and UNDO also return which keys they left alone.',
       complexity: 'O(N)',
-      syntax: `${POSITION_SYNTAX} <KEEP | REPLACE | ADD> entries ...`,
+      syntax: `${POSITION_SYNTAX} <KEEP | REPLACE | ADD | UNDO> entries ...`,
       ...atLeader(),
       opensCollections: true,
       places: (call) => keysNamedBy(call, 5),
@@ -223,7 +223,7 @@ function restore(call: ServerCommandCall): void {
   withEntries(call, 5, (entries) => {
     for (const db of new Set(keysOf(entries).map(({ bucket }) => bucket))) {
       node.evictor.requireRoom(db);
-      node.uses.noteForeignData(db);
+      if (mode !== 'undo') node.uses.noteForeignData(db);
     }
     const writer = new RestoredEntryWriter(call, server.backups.builds, mode);
     const token = writer.write(entries);

@@ -135,7 +135,8 @@ export class BatchReader {
       const encoded = encodeKey(db, position, key);
       const walk = await lookups.find(encoded);
       const [id, keepsSiblings] = [walk && pagedIdAt(walk, this.#wallMs), this.#node.keepsSiblings(db)];
-      const number = walk === undefined ? 0 : readHighestVersionVectorStamp(walk.recordBytes, walk.recordStart);
+      const stamp = walk === undefined ? 0 : readHighestVersionVectorStamp(walk.recordBytes, walk.recordStart);
+      const number = this.#node.clientStampOf(stamp);
       const mark = (kind: number): void =>
         this.#add({ kind, number, key, value: NO_BYTES }, { db, position, hash: 0 }, 0);
       const mayPatch = id && !keepsSiblings && earlier?.shares.some((share) => shareContains(share, db, position));

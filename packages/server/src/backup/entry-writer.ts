@@ -32,12 +32,14 @@ import { holdReplyUntilReadValueCommits } from '@torc/commands/key-access';
 import {
   type BackupEntry,
   collectionTypeOf,
+  DELETED_MARK_KIND,
   isMark,
   PAGED_COLLECTION_ENTRY_KIND,
   readSiblings,
   SIBLINGS_ENTRY_KIND,
   type SiblingValue,
 } from './entry.ts';
+import { isUnchangedSincePlan } from './last-write.ts';
 import { TRY_AGAIN_ERROR_CODE } from './open-snapshots.ts';
 import type { CollectionsBeingRestored } from './collections-being-restored.ts';
 
@@ -48,8 +50,11 @@ const MAX_PAGE_NUMBER = 2 ** 48 - 1;
 /** A shape for opening a key's page store. It is never edited, so it leaves no head. */
 const ANY_SHAPE = { type: HASH, emptyHead: emptyCollectionHead(1, 0) } as const;
 
-/** `keep` and `add` leave existing keys alone. Release 0.6 lacks `add`, whose reply also names those keys. */
-export const RESTORE_MODES = ['keep', 'replace', 'add'] as const;
+/**
+ * `keep` and `add` leave existing keys alone. With `undo`, each key follows a mark, and is left alone if it has been
+ * written since. Release 0.6 has only the first two, whose replies do not name the keys that were left alone.
+ */
+export const RESTORE_MODES = ['keep', 'replace', 'add', 'undo'] as const;
 export type RestoreMode = (typeof RESTORE_MODES)[number];
 
 /** The collection whose pages are arriving. */
@@ -70,6 +75,7 @@ export class RestoredEntryWriter {
   readonly #builds: CollectionsBeingRestored;
   readonly #mode: RestoreMode;
   #keyCount = 0;
+  #mark: BackupEntry | undefined;
   #paged: PagedCollection | undefined;
 
   constructor(call: Call, builds: CollectionsBeingRestored, mode: RestoreMode) {
@@ -86,8 +92,8 @@ export class RestoredEntryWriter {
     if (entries.some((entry) => collectionTypeOf(entry) === JSON_DOCUMENT)) requireJsonFormat(this.#call);
     for (const entry of entries) {
       this.#call.keyspace.requireSizes(entry.key.length, 0);
-      if (isMark(entry.kind)) throw new CodecError('unknown kind of entry');
-      if (entry.kind === PAGED_COLLECTION_ENTRY_KIND) this.#beginPages(entry);
+      if (isMark(entry.kind)) this.#takeMark(entry);
+      else if (entry.kind === PAGED_COLLECTION_ENTRY_KIND) this.#beginPages(entry);
       else if (entry.kind === COLLECTION_PAGE_VALUE_TYPE) this.#writePage(entry);
       else this.#writeKey(entry);
     }
@@ -96,6 +102,15 @@ export class RestoredEntryWriter {
     if (identity === undefined) return SKIPPED;
     this.#builds.keepAlive(owner.db, identity);
     return identity.stamp;
+  }
+
+  #takeMark(mark: BackupEntry): void {
+    if (this.#mode !== 'undo' || this.#paged !== undefined) throw new CodecError('a mark is out of place');
+    this.#mark = mark;
+    if (mark.kind !== DELETED_MARK_KIND) return;
+    this.#keyCount += 1;
+    if (this.#keepsExistingKey(mark)) this.keptKeys.push(this.#keyCount - 1);
+    else this.#call.keyspace.remove(mark.db, mark.key, 0, mark.key.length);
   }
 
   #beginPages(owner: BackupEntry): void {
@@ -172,6 +187,11 @@ export class RestoredEntryWriter {
 
   #keepsExistingKey({ db, key }: BackupEntry): boolean {
     if (this.#mode === 'replace') return false;
+    if (this.#mode === 'undo') {
+      const mark = this.#mark;
+      if (mark?.db !== db || Buffer.compare(mark.key, key) !== 0) throw new CodecError('a key has no mark');
+      return !isUnchangedSincePlan(this.#call, mark);
+    }
     const { keyspace, view } = this.#call;
     const exists = keyspace.read(db, key, 0, key.length, view);
     holdReplyUntilReadValueCommits(this.#call);

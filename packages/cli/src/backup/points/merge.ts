@@ -58,8 +58,8 @@ export async function* chunksOf(reader: EntryReader): EntryChunks {
   for (let entries = await reader.take(); entries.length > 0; entries = await reader.take()) yield entries;
 }
 
-export function markOf(kind: number, { db, key }: KeyName, stamp: number): EncodedBackupEntry {
-  return encoded({ kind, db, number: stamp, key, value: NO_BYTES });
+export function markOf(kind: number, { db, key }: KeyName, stamp: number, value: Uint8Array = NO_BYTES): EncodedBackupEntry {
+  return encoded({ kind, db, number: stamp, key, value });
 }
 
 /** Collects entries, so that a generator does not have to yield each one. */

@@ -1,0 +1,74 @@
+/** The plan and the result of `torc backup undo`, as text and as JSON. */
+import { formatBytesQuotedIfNeeded } from '@torc/server/bytes-text';
+import { countWithNounText } from '../../table.ts';
+import { explainedTimeText } from '../times.ts';
+import type { KeyList, ListedKeys } from './key-list.ts';
+import type { UndoLists, UndoResult } from './undo.ts';
+import type { UndoWindow } from './verdict.ts';
+
+const EXAMPLES = { changed: 5, leftAlone: 20 };
+const MAX_SHOWN_KEY_BYTES = 100;
+
+/** The field names are public. */
+export interface UndoReport extends UndoWindow {
+  /** The time of the recovery point to whose state the keys return. */
+  readonly pointMs: number;
+  /** The keys that were deleted in the window. */
+  readonly recreate: ListedKeys;
+  /** The keys that were changed in the window. */
+  readonly revert: ListedKeys;
+  /** The keys that were created in the window. */
+  readonly delete: ListedKeys;
+  /** The keys that are left alone, because they have been written since the window. */
+  readonly since: ListedKeys;
+  /** The keys that are left alone, because their last write lies between the point and the window. */
+  readonly earlier: ListedKeys;
+  /** Null if the plan was not applied. `overtaken` has the planned keys that were written meanwhile, and left alone. */
+  readonly result: { readonly changedKeys: number; readonly overtaken: ListedKeys } | null;
+}
+
+export function undoReportOf({ fromMs, toMs }: UndoWindow, pointMs: number, lists: UndoLists, result?: UndoResult): UndoReport {
+  return {
+    fromMs,
+    toMs,
+    pointMs,
+    recreate: lists.recreate.listed,
+    revert: lists.revert.listed,
+    delete: lists.delete.listed,
+    since: lists.since.listed,
+    earlier: lists.earlier.listed,
+    result: result === undefined ? null : { changedKeys: result.changedKeys, overtaken: result.overtaken.listed },
+  };
+}
+
+export function undoPlanText(pointMs: number, lists: UndoLists, nowMs: number): string {
+  return [
+    `Plan: return keys to the recovery point ${explainedTimeText(pointMs, nowMs)}`,
+    ...listLines('recreate', lists.recreate, 'deleted in the window', EXAMPLES.changed),
+    ...listLines('revert', lists.revert, 'changed in the window', EXAMPLES.changed),
+    ...listLines('delete', lists.delete, 'created in the window', EXAMPLES.changed),
+    ...listLines('leave', lists.since, 'written after the window, by a client or an earlier undo', EXAMPLES.leftAlone),
+    ...listLines('leave', lists.earlier, 'last written just before the window', EXAMPLES.changed),
+  ].join('\n');
+}
+
+export function undoResultText({ changedKeys, overtaken }: UndoResult): string {
+  return [
+    `returned ${countWithNounText(changedKeys, 'key')} to the earlier state`,
+    ...listLines('left', overtaken, 'written during the undo', EXAMPLES.leftAlone),
+  ].join('\n');
+}
+
+function listLines(verb: string, { count, names }: KeyList, reason: string, maxExamples: number): string[] {
+  if (count === 0) return [];
+  const examples = names.slice(0, maxExamples).map(({ db, key }) => {
+    const cut = key.length > MAX_SHOWN_KEY_BYTES ? '...' : '';
+    return `    db ${db}  ${formatBytesQuotedIfNeeded(key.subarray(0, MAX_SHOWN_KEY_BYTES))}${cut}`;
+  });
+  const more = count - examples.length;
+  return [
+    `  ${verb} ${countWithNounText(count, 'key')} ${reason}:`,
+    ...examples,
+    ...(more > 0 ? [`    and ${more.toLocaleString('en-US')} more, which --json lists`] : []),
+  ];
+}

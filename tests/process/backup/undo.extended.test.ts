@@ -1,0 +1,128 @@
+/** Undoes mistakes of every type on a standalone node, with writes, purges and interruptions in between. */
+import assert from 'node:assert/strict';
+import { mkdtempDisposable } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { test, type TestContext } from 'node:test';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { NodeConnections } from '@torc/cli/backup/node-connections';
+import { ScratchTarget } from '@torc/cli/backup/points/scratch-target';
+import { type UndoOptions, UndoPlan } from '@torc/cli/backup/undo/undo';
+import { findUndoPoints } from '@torc/cli/backup/undo/undo-points';
+import type { UndoWindow } from '@torc/cli/backup/undo/verdict';
+import {
+  arrayOf,
+  assertSameContents,
+  type CommandArguments,
+  commandsForEveryType,
+  readAllKeys,
+  sendCommands,
+} from '@torc/testkit/clients/store-contents';
+import { FollowedLocation } from '../../support/followed-location.ts';
+import { StandaloneNode } from '../../support/standalone-node.ts';
+
+const HUGE_LIST = arrayOf(3, () => ['RPUSH', 'huge', ...arrayOf(1000, (index) => String(index).padEnd(400, '-'))]);
+
+async function followedNode(context: TestContext) {
+  const stack = new AsyncDisposableStack();
+  context.after(() => stack.disposeAsync());
+  const folder = stack.use(await mkdtempDisposable(join(tmpdir(), 'torc-undo-')));
+  const node = stack.use(await StandaloneNode.start());
+  const [location, { port }] = [stack.use(new FollowedLocation(folder.path)), node];
+  const run = (...commands: CommandArguments[]): Promise<unknown> => sendCommands(port, ...commands);
+  await run(...commandsForEveryType(400), ...HUGE_LIST, ['SELECT', '1'], ['SET', 'string:1', 'one']);
+  await location.follow(port);
+  return {
+    node,
+    location,
+    run,
+    original: await readAllKeys(port),
+    async mistake(...commands: CommandArguments[]): Promise<UndoWindow> {
+      const fromMs = Date.now();
+      await sleep(5);
+      await run(...commands);
+      await sleep(5);
+      const toMs = Date.now();
+      await sleep(5);
+      return { fromMs, toMs };
+    },
+    async plan(options: UndoOptions, link = linkTo(port)): Promise<UndoPlan> {
+      stack.defer(() => link.close());
+      const { archive } = location;
+      const points = await findUndoPoints(link, archive, options, () => {});
+      return UndoPlan.make(link, { archive, scratch: stack.use(new ScratchTarget()), onRead() {} }, points, options);
+    },
+  };
+}
+
+function linkTo(port: number): NodeConnections {
+  return new NodeConnections({ host: '127.0.0.1', port, credentials: {} });
+}
+
+test('changes of every type are undone, by prefix and database and then all', async (context) => {
+  const store = await followedNode(context);
+  const window = await store.mistake(
+    ['LTRIM', 'huge', '0', '9'],
+    ['DEL', 'zset', 'stream', 'string:1', ''],
+    ['SET', 'hash', 'overwritten'],
+    ['JSON.SET', 'json', '$[3]', '0'],
+    ['RENAME', 'list', 'renamed'],
+    ['PEXPIRE', 'small', '600'],
+    ['PERSIST', 'expiring'],
+    ['SELECT', '1'],
+    ['DEL', 'string:1'],
+  );
+  await sleep(1000);
+  const some = await store.plan({ ...window, db: 1, prefix: Buffer.from('string:') });
+  assert.equal((await some.apply(() => {})).changedKeys, 1);
+  const rest = await store.plan(window);
+  assert.deepEqual(Object.values(rest.lists).map(({ count }) => count), [6, 4, 1, 1, 0]);
+  await rest.apply(() => {});
+  assertSameContents(await readAllKeys(store.node.port), store.original);
+});
+
+test('an undo of a flush can be interrupted within a large collection, and repeated', async (context) => {
+  const store = await followedNode(context);
+  const window = await store.mistake(['FLUSHALL']);
+  await store.run(['SET', 'string:2', 'later']);
+  const link = linkTo(store.node.port);
+  const [plan, ask] = [await store.plan(window, link), link.ask.bind(link)];
+  context.mock.method(link, 'ask', async (words: Parameters<typeof ask>[0]) => {
+    const reply = await ask(words);
+    if (words[1] === 'RESTORE' && (reply as number[])[0] !== 0) link.cancel();
+    return reply;
+  });
+  await assert.rejects(plan.apply(() => {}), /stopped by a signal/);
+  const again = await store.plan(window);
+  assert.ok(again.changeCount > 0 && again.changeCount < plan.changeCount);
+  await again.apply(() => {});
+  assertSameContents(await readAllKeys(store.node.port), store.original.set('0 string:2', 'string [-1, later]'));
+});
+
+test('a key that is written after the window or after the plan stays, even if its tombstone is purged', async (context) => {
+  const store = await followedNode(context);
+  const { engine } = store.node.server.node;
+  const window = { db: 0, ...(await store.mistake(['DEL', 'huge', ...arrayOf(4, (index) => `string:${index}`)])) };
+  await store.location.nextPoint(store.node.port);
+  await store.run(['SET', 'string:0', 'x'], ['DEL', 'string:0']);
+  await store.location.nextPoint(store.node.port);
+  await engine.flush().then(() => engine.compact());
+  const plan = await store.plan(window);
+  assert.deepEqual([plan.lists.since.listed.keys, plan.changeCount], [[{ db: 0, key: 'string:0' }], 4]);
+
+  await store.run(['SET', 'huge', 'new'], ['SET', 'string:1', 'x'], ['DEL', 'string:1']);
+  await engine.flush().then(() => engine.compact());
+  assert.equal((await plan.apply(() => {})).overtaken.count, 4);
+  // The purge has put every absent key in doubt. The next point shows which of them were written.
+  await store.location.nextPoint(store.node.port);
+  assert.equal((await (await store.plan(window)).apply(() => {})).changedKeys, 2);
+  const expected = store.original.set('0 huge', 'string [-1, new]');
+  for (const key of ['0 string:0', '0 string:1']) expected.delete(key);
+  assertSameContents(await readAllKeys(store.node.port), expected);
+});
+
+test('an undo refuses another store', async (context) => {
+  const store = await followedNode(context);
+  await using other = await StandaloneNode.start();
+  await assert.rejects(store.plan(await store.mistake(['DEL', 'hash']), linkTo(other.port)), /are of another store/);
+});
