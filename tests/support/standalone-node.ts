@@ -55,6 +55,13 @@ export class StandaloneNode implements AsyncDisposable {
     engine.parts.cache.resize(0);
   }
 
+  /** Merges all tables, which purges their tombstones. */
+  async compact(): Promise<void> {
+    const { engine } = this.server.node;
+    await engine.flush();
+    await engine.parts.compactor.compactFully();
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     this.server.finish();
     await this.server.idle();

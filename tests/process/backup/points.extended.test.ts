@@ -66,7 +66,7 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
       if (round % 10 === 9) await location[Symbol.asyncDispose]();
       for (let count = 0; count < 25; count += 1) await client.command(...randomChange(random));
       if (round % 3 === 1) await node.evict();
-      if (round % 6 === 4) await node.server.node.engine.compact();
+      if (round % 6 === 4) await node.compact();
       if (round === 19) await sendCommands(node.port, ['TORC.FEED', 'STOP']);
       if (round % 10 === 9) await location.follow(node.port);
       states.set((await location.nextPoint(node.port)).timeMs, await readAllKeys(node.port));

@@ -101,17 +101,16 @@ test('an undo of a flush can be interrupted within a large collection, and repea
 
 test('a key that is written after the window or after the plan stays, even if its tombstone is purged', async (context) => {
   const store = await followedNode(context);
-  const { engine } = store.node.server.node;
   const window = { db: 0, ...(await store.mistake(['DEL', 'huge', ...arrayOf(4, (index) => `string:${index}`)])) };
   await store.location.nextPoint(store.node.port);
   await store.run(['SET', 'string:0', 'x'], ['DEL', 'string:0']);
   await store.location.nextPoint(store.node.port);
-  await engine.flush().then(() => engine.compact());
+  await store.node.compact();
   const plan = await store.plan(window);
   assert.deepEqual([plan.lists.since.listed.keys, plan.changeCount], [[{ db: 0, key: 'string:0' }], 4]);
 
   await store.run(['SET', 'huge', 'new'], ['SET', 'string:1', 'x'], ['DEL', 'string:1']);
-  await engine.flush().then(() => engine.compact());
+  await store.node.compact();
   assert.equal((await plan.apply(() => {})).overtaken.count, 4);
   // The purge has put every absent key in doubt. The next point shows which of them were written.
   await store.location.nextPoint(store.node.port);
