@@ -59,7 +59,7 @@ export class StandaloneNode implements AsyncDisposable {
   async compact(): Promise<void> {
     const { engine } = this.server.node;
     await engine.flush();
-    await engine.parts.compactor.compactFully();
+    await engine.parts.compactor.compactFully({ rewritesBottom: true });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
