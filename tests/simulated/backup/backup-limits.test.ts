@@ -6,6 +6,7 @@ import { LIST, COLLECTION_PAGE_VALUE_TYPE, STRING } from '@torc/base/record/valu
 import { encodeRespCommand } from '@torc/wire/resp/encode-command';
 import {
   type BackupEntry,
+  DELETED_MARK_KIND,
   NO_BYTES,
   PAGED_COLLECTION_ENTRY_KIND,
   SIBLINGS_ENTRY_KIND,
@@ -117,4 +118,24 @@ for (const [fault, entries] of Object.entries(MALFORMED)) {
 test('TORC.BACKUP RESTORE rejects the pages of a collection whose key is too long', async () => {
   const owner = { ...entry(PAGED_COLLECTION_ENTRY_KIND, ''), key: new Uint8Array(100_000) };
   assert.match(await restore(await connect(), [owner, entry(COLLECTION_PAGE_VALUE_TYPE, LEAF, 1)]), /^ERR .*key/);
+});
+
+test('TORC.BACKUP RESTORE takes marks only in an undo, and needs them there', async () => {
+  const ask = await connect();
+  assert.match(await restore(ask, [entry(DELETED_MARK_KIND, '')]), /^ERR .*a mark is out of place/);
+  const batch = new ByteWriter();
+  writeEntry(batch, entry(STRING, '78'));
+  assert.match(await ask('TORC.BACKUP', 'RESTORE', '0', '0', 'UNDO', batch.written), /^ERR .*a key has no mark/);
+});
+
+test('TORC.BACKUP CHANGES rejects keys that are out of order, or outside the snapshot', async () => {
+  const ask = await connect();
+  const id = /[\da-f-]{36}/.exec(await ask('TORC.BACKUP', 'SNAPSHOT'))?.[0] ?? '';
+  const changes = (...databases: number[]): Promise<string> => {
+    const batch = new ByteWriter();
+    for (const db of databases) writeEntry(batch, { ...entry(STRING, ''), db });
+    return ask('TORC.BACKUP', 'CHANGES', '0', '0', id, 'none', batch.written);
+  };
+  assert.match(await changes(1, 0), /^ERR the keys must ascend/);
+  assert.match(await changes(0, 200), /^ERR a key is not in this part/);
 });

@@ -228,6 +228,8 @@ export const PLANTED_BUGS = [
   'feed-cursor-after-listing',
   'feed-cursor-saved-early',
   'feed-loses-wake-up',
+  'point-names-before-snapshot',
+  'point-cursor-after-snapshot',
 ] as const;
 
 export type PlantedBug = (typeof PLANTED_BUGS)[number];

@@ -107,7 +107,7 @@ function actionOptions(): (readonly [Option, readonly string[]])[] {
       ),
       ['restore'],
     ],
-    [new Option('--prefix <prefix>', 'only the keys that begin with this, without users and settings'), ['restore', 'undo']],
+    [new Option('--prefix <prefix>', 'only the keys that begin with this, without users and settings').argParser(parsePrefix), ['restore', 'undo']],
     [flag('--users', 'add missing users even if the target has keys').conflicts(['databases', 'prefix']), ['restore']],
     [flag('--resume', 'accept a target that has keys, and keep them').conflicts('replace'), ['restore']],
     [flag('--replace', 'accept a target that has keys, and overwrite those that the backup has'), ['restore']],
@@ -132,6 +132,12 @@ function parseInterval(text: string): number {
   const intervalMs = parseDuration(text);
   if (intervalMs < 100 || intervalMs > 60_000) throw new InvalidArgumentError('expected a duration from 100ms to 1m.');
   return intervalMs;
+}
+
+/** An empty prefix is usually a variable that was not set, and would select all keys. */
+function parsePrefix(text: string): string {
+  if (text === '') throw new InvalidArgumentError('expected at least one character; omit the option for all keys.');
+  return text;
 }
 
 function parseKeep(text: string): PruneOptions['keep'] {

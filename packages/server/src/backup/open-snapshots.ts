@@ -11,6 +11,7 @@ import type { TorcNode } from '@torc/node/node';
 import type { EngineKey } from '@torc/storage/key';
 import type { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import { BACKUP_BATCH_BYTES } from './batch.ts';
+import { HASH_RING_POSITION_COUNT } from './digest-list.ts';
 import { BatchReader } from './batch-reader.ts';
 import { type BackupPartition, shareContains } from './backup-partition.ts';
 
@@ -87,6 +88,9 @@ export class OpenSnapshots {
 
   /** Like `openJoint`, for some keys of this node's shares. See `BatchReader.changes`. */
   openChanges(id: string, jointId: string, earlierId: string, keys: readonly EngineKey[]): void {
+    const places = keys.map(({ bucket, position }) => bucket * HASH_RING_POSITION_COUNT + position);
+    if (places.some((place, at) => place < (places[at - 1] ?? 0)))
+      throw new CommandAborted('ERR the keys must ascend by database and ring position');
     this.#makeRoom();
     const pinned = this.held.pinAll(jointId);
     if (pinned === undefined) throw new CommandAborted(SNAPSHOT_GONE_ERROR);

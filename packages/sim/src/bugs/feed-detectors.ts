@@ -1,4 +1,4 @@
-/** The detectors of the planted bugs of the change feed. */
+/** The detectors of the planted bugs of the change feed, and of the recovery points that rest on it. */
 import type { PlantedBug } from '@torc/base/ports/probe';
 import { ClusterRun } from '../cluster/cluster-run.ts';
 import { runFeedCrashes } from '../runs/feed-crash-run.ts';
@@ -23,7 +23,17 @@ const copyingRun: BugDetector = {
   },
 };
 
-export const FEED_DETECTORS: Readonly<Record<Extract<PlantedBug, `feed-${string}`>, BugDetector>> = {
+const followedRun: BugDetector = {
+  name: 'ring run: each recovery point equals its snapshot',
+  cost: 10,
+  run: async (seed, planted) => {
+    const plan = { seed, operations: 300, pace: 'dense', dcs: 1, changes: 0, faults: 0, hasCollections: false } as const;
+    const options = { ...plan, hasTransactions: true, hasPoints: true, takesDisks: false, hasEpisodes: false, planted };
+    return (await new ClusterRun(options).run()).violations;
+  },
+};
+
+export const FEED_DETECTORS: Readonly<Record<Extract<PlantedBug, `${'feed' | 'point'}-${string}`>, BugDetector>> = {
   'feed-read-before-commit': scenario('a leader is cut off'),
   'feed-names-in-later-entry': scenario('a leader dies after its reply'),
   'feed-batch-cut-before-names': { name: 'standalone: a crash loses no name', cost: 10, run: runFeedCrashes },
@@ -38,6 +48,8 @@ export const FEED_DETECTORS: Readonly<Record<Extract<PlantedBug, `feed-${string}
   'feed-cursor-after-listing': copyingRun,
   'feed-cursor-saved-early': copyingRun,
   'feed-loses-wake-up': copyingRun,
+  'point-names-before-snapshot': followedRun,
+  'point-cursor-after-snapshot': followedRun,
 };
 
 function scenario(name: FeedScenarioName): BugDetector {

@@ -64,6 +64,8 @@ export interface GeneratePlanOptions {
   readonly hasTracking?: boolean;
   /** Whether further clients use commands across slots. Default: false. */
   readonly hasTransactions?: boolean;
+  /** Whether a follower takes recovery points of those clients' keys. Default: false. */
+  readonly hasPoints?: boolean;
   /** Whether further clients check that MSET, MGET and the like are atomic. Default: false. */
   readonly hasKeyGroups?: boolean;
   /** Whether further clients fill and flush a database. Default: false. */
@@ -265,7 +267,7 @@ function generateOptionalWorkloads(
 ): Partial<WorkloadPlan> {
   return {
     ...(options.hasTracking === true && { tracking: { clients: TRACKING_CLIENTS, operations: each } }),
-    ...(options.hasTransactions === true && { transactions: generateTransactions(random.fork('transactions'), each) }),
+    ...(options.hasTransactions === true && { transactions: { ...generateTransactions(random.fork('transactions'), each), ...(options.hasPoints === true && { hasPoints: true }) } }),
     ...(options.hasKeyGroups === true && {
       keyGroups: {
         operations: Math.ceil(each / 4),

@@ -126,6 +126,8 @@ export interface TransactionWorkloadPlan {
   readonly keys: number;
   /** The layout of a second database, which then has a third of the keys. */
   readonly secondDatabase?: 'sharded' | 'unsharded';
+  /** Whether a follower takes recovery points of the keys. */
+  readonly hasPoints?: boolean;
 }
 
 export interface KeyGroupWorkloadPlan {

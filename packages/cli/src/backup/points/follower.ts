@@ -11,6 +11,7 @@
  */
 import { setTimeout as sleep } from 'node:timers/promises';
 import { isDeepStrictEqual } from 'node:util';
+import { type PointSource, takePoint } from '@torc/server/backup/take-point';
 import { AskError } from '@torc/server/net/ask-server';
 import { sumBy } from '../../sum-by.ts';
 import { countWithNounText, sizeText } from '../../table.ts';
@@ -28,7 +29,6 @@ import { type FeedCursors, FollowedStore, type TimedSnapshot } from './followed-
 import { PointHistory } from './history.ts';
 import type { PlacedKey } from './key-cursor.ts';
 import { type PointTimes, readPoint, writePoint } from './point-file.ts';
-import { type PointSource, takePoint } from './take-point.ts';
 
 /** A point that is later than three intervals, and than this, ends a gap. */
 const MIN_GAP_MS = 15_000;

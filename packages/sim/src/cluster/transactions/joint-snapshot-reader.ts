@@ -55,11 +55,15 @@ export function freeJointSnapshot(world: ClusterWorld, { shares }: JointSnapshot
 function textOf(engine: Engine, snapshot: Snapshot, key: EngineKey): string {
   const found = find(engine, snapshot, key);
   if (found === undefined) return '';
+  return textOfValue(key, found, (db, id, number) => find(engine, snapshot, new PageKey().aim(db, id, number))?.value);
+}
+
+export function textOfValue(key: EngineKey, found: { type: number; value: ByteRange }, readPage: PageReader['readPage']): string {
   if (found.type === STRING) return latin1Text(found.value.view());
   const pages: PageReader = {
     treeSizes: DEFAULT_TREE_SIZE_LIMITS,
     releases: NO_OP_PAGE_MEMORY_RELEASE_COUNTER,
-    readPage: (db, id, number) => find(engine, snapshot, new PageKey().aim(db, id, number))?.value,
+    readPage,
   };
   const store = new CollectionStore(pages, undefined, { key, type: LIST, expiresAtMs: 0, isNew: false });
   const collection = new Collection(store, found.value, false);

@@ -5,8 +5,10 @@
  * Transactions also write *volatile* keys, which expire, are evicted, and are overwritten by hints. Their values are
  * not checked, but those writers then meet locks and intents, and a write under an intent breaks an invariant.
  *
- * Meanwhile an operator takes joint snapshots, as a backup does. Each is checked as a read of all keys.
+ * Meanwhile an operator takes joint snapshots, as a backup does. Each is checked as a read of all keys, and so is each
+ * recovery point of a follower, if the plan has one.
  */
+import { DamagedCollectionError } from '@torc/collections/pages/damaged-collection-error';
 import { DamageError, DiskError } from '@torc/base/errors';
 import type { JointSnapshotPlan } from '@torc/server/admin/backup-plan';
 import { transactionBucketOf } from '@torc/storage/key';
@@ -22,6 +24,7 @@ import type { ClusterPlan, TransactionWorkloadPlan } from '../plan.ts';
 import type { SimConnection } from '../sim-connection.ts';
 import type { SimMember } from '../sim-member.ts';
 import { freeJointSnapshot, readFromJointSnapshot } from './joint-snapshot-reader.ts';
+import { PointFollower, type SimulatedPoint } from './point-follower.ts';
 import { databaseOfKey, type KeyCommand, keyInDatabase, sendKeyCommands } from './key-commands.ts';
 
 /**
@@ -52,6 +55,7 @@ const RESOLVED_WITHIN_MS = 5000;
 /** The operator begins a snapshot with this probability before each call, unless one is in progress. */
 const SNAPSHOT_CHANCE = 0.05;
 const SNAPSHOT_WITHIN_MS = 2000;
+const FOLLOWER_RESTART_CHANCE = 0.05;
 
 type Result = Pick<ListAppendCall, 'outcome' | 'reads'>;
 
@@ -64,6 +68,7 @@ export class TransactionWorkload {
   readonly #volatileKeys: readonly string[];
   readonly #calls: ListAppendCall[] = [];
   readonly #snapshots: ListAppendCall[] = [];
+  readonly #wrongPoints: string[] = [];
   #snapshotInProgress: Promise<void> | undefined;
   #events = 0;
 
@@ -84,13 +89,15 @@ export class TransactionWorkload {
   }
 
   async run(): Promise<void> {
-    await Promise.all(Array.from({ length: this.#plan.clients }, (_, n) => this.#runClient(`t${n}`)));
+    const clients = Array.from({ length: this.#plan.clients }, (_, n) => this.#runClient(`t${n}`));
+    await Promise.all(this.#plan.hasPoints === true ? [...clients, this.#follow()] : clients);
     await this.#snapshotInProgress;
   }
 
   /** Call when the ring has healed. */
   async checkFinalState(): Promise<string[]> {
     const world = this.#world;
+    if (this.#wrongPoints.length > 0) return [`recovery points: ${this.#wrongPoints[0]}`];
     world.slack.wake();
     await world.pass(RESOLVED_WITHIN_MS);
     const busy = world.members.find(({ isCorrupted, running: { node, transactions } }) => {
@@ -148,6 +155,33 @@ export class TransactionWorkload {
     if (reads === undefined) return;
     this.#snapshots.push({ name: `snapshot ${sent}`, sent, replied, outcome: 'applied', appends: false, reads });
     this.#world.probe.reached('backup: snapshot checked');
+  }
+
+  async #follow(): Promise<void> {
+    const [random, operations] = [this.#random.fork('points'), Math.ceil(this.#plan.operations / 2)];
+    const follower = new PointFollower(this.#world, random, this.#keys, () => (this.#events += 1));
+    const untilDue = createBurstPacer(this.#world, this.#cluster.workload, random, operations);
+    for (let done = 0; done < operations; done += 1) {
+      await untilDue(done);
+      if (random.chance(FOLLOWER_RESTART_CHANCE)) follower.forgetSnapshot();
+      const point = await follower.take();
+      if (point !== undefined) this.#checkPoint(point);
+    }
+    follower.forgetSnapshot();
+  }
+
+  #checkPoint(point: SimulatedPoint): void {
+    const [{ sent, replied }, name] = [point, `point ${point.sent}`];
+    try {
+      const reads = new Map(this.#keys.map((key) => [key, marksOf(point.read(key))]));
+      this.#snapshots.push({ name, sent, replied, outcome: 'applied', appends: false, reads });
+      this.#world.probe.reached('point: checked');
+      for (const [key, marks] of this.#readSnapshot(point.plan) ?? [])
+        if (marks.join() !== reads.get(key)?.join()) this.#wrongPoints.push(`${name} differs from its snapshot in ${key}`);
+    } catch (error) {
+      if (!(error instanceof DamagedCollectionError)) throw error;
+      this.#wrongPoints.push(`${name} has a damaged list: ${error.message}`);
+    }
   }
 
   /** Returns `undefined` if a fault has destroyed a part of the snapshot. */

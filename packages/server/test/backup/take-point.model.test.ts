@@ -4,7 +4,7 @@
  */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
-import { type PointSource, takePoint } from '../../../src/backup/points/take-point.ts';
+import { type PointSource, takePoint } from '../../src/backup/take-point.ts';
 
 const POINTS = 3;
 const MAX_EVENTS = 3;

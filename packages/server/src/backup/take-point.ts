@@ -1,6 +1,6 @@
 /**
  * The order in which a recovery point reads the change feed and takes its snapshot (`docs/internals/backups.md`). It
- * performs no I/O of its own, so a model can run it against every interleaving of writes.
+ * performs no I/O of its own, so a model and the simulator run the same code as `torc backup follow`.
  *
  * 1. The point's cursor is taken before its snapshot, so every later change is named after that cursor.
  * 2. The feed is read again after the snapshot, so every change in the snapshot has been named. Without that, a point
