@@ -60,6 +60,8 @@ export class PointFollower {
   readonly #keys: ReadonlySet<string>;
   readonly #nextEvent: () => number;
   readonly #copy = new Map<string, CopiedValue>();
+  /** The member that receives the requests, until one fails. */
+  #entry: SimMember;
   #cursors: Cursors | undefined;
   #earlier: JointSnapshotPlan | undefined;
 
@@ -68,6 +70,7 @@ export class PointFollower {
     this.#random = random;
     this.#keys = new Set(keys);
     this.#nextEvent = nextEvent;
+    this.#entry = random.pick(world.members);
   }
 
   /** Resolves to `undefined` after a fault. The point's snapshot is kept until the next point, or `forgetSnapshot`. */
@@ -84,6 +87,7 @@ export class PointFollower {
       return { ...snapshot, read: (key) => this.#read(key) };
     } catch (error) {
       if (!(error instanceof RequestFailed)) throw error;
+      this.#entry = this.#random.pick(this.#world.members);
       return undefined;
     } finally {
       for (const plan of taken) freeJointSnapshot(this.#world, plan);
@@ -189,7 +193,7 @@ export class PointFollower {
   }
 
   /** Throws a `RequestFailed`, except for the errors of a feed that must be started or listed again. */
-  async #ask(db: number, words: readonly (string | Uint8Array)[], at: SimMember = this.#random.pick(this.#world.members)): Promise<Reply> {
+  async #ask(db: number, words: readonly (string | Uint8Array)[], at: SimMember = this.#entry): Promise<Reply> {
     const { promise, resolve } = Promise.withResolvers<Reply | undefined>();
     const replies: Reply[] = [];
     const connection = at.connectRaw((reply) => void (replies.push(structuredCopy(reply)) === 2 && resolve(replies[1])));

@@ -158,7 +158,7 @@ export class TransactionWorkload {
   }
 
   async #follow(): Promise<void> {
-    const [random, operations] = [this.#random.fork('points'), Math.ceil(this.#plan.operations / 2)];
+    const [random, operations] = [this.#random.fork('points'), this.#plan.clients * this.#plan.operations];
     const follower = new PointFollower(this.#world, random, this.#keys, () => (this.#events += 1));
     const untilDue = createBurstPacer(this.#world, this.#cluster.workload, random, operations);
     for (let done = 0; done < operations; done += 1) {
