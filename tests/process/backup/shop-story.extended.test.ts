@@ -35,14 +35,17 @@ class Shop {
   }
 }
 
-test('after an undo the orders are back, later writes are kept, and no revoked session returns', { timeout: 600_000 }, async () => {
+test('after an undo the orders are back, later writes are kept, and no revoked session returns', {
+  timeout: 600_000,
+}, async () => {
   await using ring = await TorcRing.start({ layout: 'sharded', flags: FEW_PARTITIONS });
   await ring.waitUntilBalanced();
   const redis = new Redis(ring.node(2).port, '127.0.0.1');
   using _ = { [Symbol.dispose]: () => redis.disconnect() };
   const shop = new Shop(redis);
   const stocks = arrayOf(23, (index) => `stock:${index}`);
-  for (const key of [...stocks, 'session:early', 'session:late', 'session:kept', 'customer:erased']) await redis.set(key, STOCK);
+  for (const key of [...stocks, 'session:early', 'session:late', 'session:kept', 'customer:erased'])
+    await redis.set(key, STOCK);
   await redis.acl('SETUSER', 'former', 'on');
   const follow = ['backup', 'follow', 'backups', '--every', '2s', '--port', String(ring.node(1).port)];
   await ring.place.start(/created the backup/, ...follow);
@@ -50,7 +53,9 @@ test('after an undo the orders are back, later writes are kept, and no revoked s
   const [victims, soldMs] = [[...shop.orders.keys()], Date.now()];
   const selling = shop.keepSelling();
   await until('a point has the orders', 60_000, async () => {
-    const { covered } = JSON.parse((await ring.run('torc backup list backups --json')).text) as { covered: { toMs: number }[] };
+    const { covered } = JSON.parse((await ring.run('torc backup list backups --json')).text) as {
+      covered: { toMs: number }[];
+    };
     return (covered.at(-1)?.toMs ?? 0) > soldMs;
   });
 

@@ -76,7 +76,10 @@ test('changes of every type are undone, by prefix and database and then all', as
   const some = await store.plan({ ...window, db: 1, prefix: Buffer.from('string:') });
   assert.equal((await some.apply(() => {})).changedKeys, 1);
   const rest = await store.plan(window);
-  assert.deepEqual(Object.values(rest.lists).map(({ count }) => count), [6, 4, 1, 1, 0]);
+  assert.deepEqual(
+    Object.values(rest.lists).map(({ count }) => count),
+    [6, 4, 1, 1, 0],
+  );
   await rest.apply(() => {});
   assertSameContents(await readAllKeys(store.node.port), store.original);
 });
@@ -92,7 +95,10 @@ test('an undo of a flush can be interrupted within a large collection, and repea
     if (words[1] === 'RESTORE' && (reply as number[])[0] !== 0) link.cancel();
     return reply;
   });
-  await assert.rejects(plan.apply(() => {}), /stopped by a signal/);
+  await assert.rejects(
+    plan.apply(() => {}),
+    /stopped by a signal/,
+  );
   const again = await store.plan(window);
   assert.ok(again.changeCount > 0 && again.changeCount < plan.changeCount);
   await again.apply(() => {});

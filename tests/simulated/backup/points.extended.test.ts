@@ -7,5 +7,8 @@ test('every point equals its snapshot, with whole commands and all earlier write
   const plan = { seed: 2, operations: 600, pace: 'trickle', hasCollections: true } as const;
   const { violations, reached } = await new ClusterRun({ ...plan, hasTransactions: true, hasPoints: true }).run();
   assert.deepEqual(violations, []);
-  assert.deepEqual(['all keys', 'changed keys', 'a patch'].filter((branch) => !reached.has(`point: ${branch}`)), []);
+  assert.deepEqual(
+    ['all keys', 'changed keys', 'a patch'].filter((branch) => !reached.has(`point: ${branch}`)),
+    [],
+  );
 });

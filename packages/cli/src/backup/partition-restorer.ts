@@ -22,7 +22,13 @@ import { FullBudget } from './backup-error.ts';
 import type { EncodedBackupEntry } from './layer.ts';
 import { BATCH_BYTES, BATCH_ENTRIES, type Place, placeFinderOf } from './live-keys.ts';
 import { type NodeConnections, retryOnTransientBackupError, type Words } from './node-connections.ts';
-import { type EntryReader, hasExpired, type KeySelection, selectedEntryFilter, type StoredShare } from './stored-state.ts';
+import {
+  type EntryReader,
+  hasExpired,
+  type KeySelection,
+  selectedEntryFilter,
+  type StoredShare,
+} from './stored-state.ts';
 
 const ARGUMENT_BYTES: number = 512 * 1024;
 

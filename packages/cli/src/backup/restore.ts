@@ -15,7 +15,13 @@ import { type NodeConnections, retryOnTransientBackupError } from './node-connec
 import { type KeyOutcome, PartitionRestorer, type RestoreJob } from './partition-restorer.ts';
 import { restoreIndexes } from './restore-indexes.ts';
 import { restoreLevels } from './restore-levels.ts';
-import { hasExpired, type KeySelection, selectedEntryFilter, type StoredShare, type StoredState } from './stored-state.ts';
+import {
+  hasExpired,
+  type KeySelection,
+  selectedEntryFilter,
+  type StoredShare,
+  type StoredState,
+} from './stored-state.ts';
 
 const SHARES_AT_ONCE = 8;
 /** Followers count their keys a moment after a flush, so a target with keys is checked again after this pause. */

@@ -74,7 +74,10 @@ interface BackupFlags extends NodeConnectionFlags {
 
 type Action = (archive: BackupArchive, flags: BackupFlags, link: NodeConnections) => Promise<number>;
 
-const ACTIONS = { create, follow, list, verify, restore, undo, prune: pruneOld } as const satisfies Record<string, Action>;
+const ACTIONS = { create, follow, list, verify, restore, undo, prune: pruneOld } as const satisfies Record<
+  string,
+  Action
+>;
 
 const S3_LOCATION = /^s3:\/\//i;
 
@@ -86,7 +89,8 @@ const SIGNALS = ['SIGINT', 'SIGTERM'] as const;
 /** The options that belong to some actions only. */
 function actionOptions(): (readonly [Option, readonly string[]])[] {
   const flag = (name: string, about: string): Option => new Option(name, about).default(false);
-  const time = (name: string, about: string): Option => new Option(name, about).argParser((text) => parseTime(text, Date.now()));
+  const time = (name: string, about: string): Option =>
+    new Option(name, about).argParser((text) => parseTime(text, Date.now()));
   return [
     [flag('--full', 'copy everything, instead of the changes since the newest backup'), ['create']],
     [flag('--verify', 'read the backup back before it counts, and copy damaged parts again'), ['create']],
@@ -96,8 +100,10 @@ function actionOptions(): (readonly [Option, readonly string[]])[] {
       ['follow'],
     ],
     [
-      time('--at <time>', 'the last recovery point before this time, such as "10m ago" or 2027-01-09T14:30:05Z')
-        .conflicts('id'),
+      time(
+        '--at <time>',
+        'the last recovery point before this time, such as "10m ago" or 2027-01-09T14:30:05Z',
+      ).conflicts('id'),
       ['restore'],
     ],
     [new Option('--id <id>', 'the backup to use; defaults to the newest'), ['verify', 'restore']],
@@ -107,7 +113,12 @@ function actionOptions(): (readonly [Option, readonly string[]])[] {
       ),
       ['restore'],
     ],
-    [new Option('--prefix <prefix>', 'only the keys that begin with this, without users and settings').argParser(parsePrefix), ['restore', 'undo']],
+    [
+      new Option('--prefix <prefix>', 'only the keys that begin with this, without users and settings').argParser(
+        parsePrefix,
+      ),
+      ['restore', 'undo'],
+    ],
     [flag('--users', 'add missing users even if the target has keys').conflicts(['databases', 'prefix']), ['restore']],
     [flag('--resume', 'accept a target that has keys, and keep them').conflicts('replace'), ['restore']],
     [flag('--replace', 'accept a target that has keys, and overwrite those that the backup has'), ['restore']],
@@ -322,11 +333,14 @@ async function undo(archive: BackupArchive, flags: BackupFlags, link: NodeConnec
   if (fromMs >= toMs) throw new InvalidArgumentError('--from must be earlier than --to');
   const store = await link.firstPlan();
   requireCurrentRelease(store, 'torc backup undo');
-  if (db !== undefined && !store.databases.some((one) => one.db === db)) throw new BackupError(`there is no database ${db}`);
+  if (db !== undefined && !store.databases.some((one) => one.db === db))
+    throw new BackupError(`there is no database ${db}`);
   const options = { fromMs, toMs, db, prefix: flags.prefix === undefined ? undefined : Buffer.from(flags.prefix) };
   const points = await findUndoPoints(link, archive, options, warn);
   await using scratch = new ScratchTarget();
-  const plan = await withProgress('comparing', undefined, (onRead) => UndoPlan.make(link, { archive, scratch, onRead }, points, options));
+  const plan = await withProgress('comparing', undefined, (onRead) =>
+    UndoPlan.make(link, { archive, scratch, onRead }, points, options),
+  );
   const pointMs = points.before.timeMs;
   if (!json) process.stdout.write(`${printable(undoPlanText(pointMs, plan.lists, Date.now()))}\n`);
   for (const warning of points.warnings) warn(warning);
@@ -340,7 +354,12 @@ async function undo(archive: BackupArchive, flags: BackupFlags, link: NodeConnec
   return isWanted === isConfirmed && (result?.problems.length ?? 0) === 0 ? 0 : EXIT_FAILED;
 }
 
-async function applyUndo(plan: UndoPlan, link: NodeConnections, { target }: BackupArchive, { fromMs, toMs }: UndoWindow): Promise<UndoResult> {
+async function applyUndo(
+  plan: UndoPlan,
+  link: NodeConnections,
+  { target }: BackupArchive,
+  { fromMs, toMs }: UndoWindow,
+): Promise<UndoResult> {
   cancelOnSignal(link, target);
   try {
     return await withProgress('undoing', undefined, (add) => plan.apply(add));

@@ -18,8 +18,8 @@ export function lastWriteOf(call: Call, { db, key }: BackupEntry): [stamp: numbe
 
 /**
  * Whether the key of an undo's mark is still as the undo's plan found it. The mark has the stamp of that time. If the
- * key had no value, the mark's value is a stamp (u53) up to which the plan has accounted for all deletes. Such a key may
- * have lost its tombstone since, but only if no flush and no purged tombstone of its database is later than that.
+ * key had no value, the mark's value is a stamp (u53) up to which the plan has accounted for all deletes. Such a key
+ * may have lost its tombstone since, but only if no flush and no purged tombstone of its database is later than that.
  */
 export function isUnchangedSincePlan(call: Call, mark: BackupEntry): boolean {
   const { db, key, number, value } = mark;

@@ -27,7 +27,15 @@ const followedRun: BugDetector = {
   name: 'ring run: each recovery point equals its snapshot',
   cost: 10,
   run: async (seed, planted) => {
-    const plan = { seed, operations: 300, pace: 'dense', dcs: 1, changes: 0, faults: 0, hasCollections: false } as const;
+    const plan = {
+      seed,
+      operations: 300,
+      pace: 'dense',
+      dcs: 1,
+      changes: 0,
+      faults: 0,
+      hasCollections: false,
+    } as const;
     const options = { ...plan, hasTransactions: true, hasPoints: true, takesDisks: false, hasEpisodes: false, planted };
     return (await new ClusterRun(options).run()).violations;
   },

@@ -267,7 +267,12 @@ function generateOptionalWorkloads(
 ): Partial<WorkloadPlan> {
   return {
     ...(options.hasTracking === true && { tracking: { clients: TRACKING_CLIENTS, operations: each } }),
-    ...(options.hasTransactions === true && { transactions: { ...generateTransactions(random.fork('transactions'), each), ...(options.hasPoints === true && { hasPoints: true }) } }),
+    ...(options.hasTransactions === true && {
+      transactions: {
+        ...generateTransactions(random.fork('transactions'), each),
+        ...(options.hasPoints === true && { hasPoints: true }),
+      },
+    }),
     ...(options.hasKeyGroups === true && {
       keyGroups: {
         operations: Math.ceil(each / 4),

@@ -58,7 +58,12 @@ export async function* chunksOf(reader: EntryReader): EntryChunks {
   for (let entries = await reader.take(); entries.length > 0; entries = await reader.take()) yield entries;
 }
 
-export function markOf(kind: number, { db, key }: KeyName, stamp: number, value: Uint8Array = NO_BYTES): EncodedBackupEntry {
+export function markOf(
+  kind: number,
+  { db, key }: KeyName,
+  stamp: number,
+  value: Uint8Array = NO_BYTES,
+): EncodedBackupEntry {
   return encoded({ kind, db, number: stamp, key, value });
 }
 

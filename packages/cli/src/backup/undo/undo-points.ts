@@ -39,7 +39,8 @@ export async function findUndoPoints(
       throw new BackupError(`the recovery points of that time in ${location} are of another store: name a node of it`);
     if (following !== undefined) return pointsOf(history, before, following, newest.timeMs, window);
     const isComparing = history.backupOf(newest) === undefined;
-    if (!isComparing && (await isIdleSince(link, archive, newest))) return pointsOf(history, before, newest, nowMs, window);
+    if (!isComparing && (await isIdleSince(link, archive, newest)))
+      return pointsOf(history, before, newest, nowMs, window);
     const [wanted, advice] = isComparing
       ? ['the backup that the newest recovery points need', 'let torc backup follow finish it']
       : [`a recovery point after ${timeText(window.toMs)}`, `check that torc backup follow ${location} is running`];

@@ -27,7 +27,12 @@ export interface UndoReport extends UndoWindow {
   readonly result: { readonly changedKeys: number; readonly overtaken: ListedKeys } | null;
 }
 
-export function undoReportOf({ fromMs, toMs }: UndoWindow, pointMs: number, lists: UndoLists, result?: UndoResult): UndoReport {
+export function undoReportOf(
+  { fromMs, toMs }: UndoWindow,
+  pointMs: number,
+  lists: UndoLists,
+  result?: UndoResult,
+): UndoReport {
   return {
     fromMs,
     toMs,

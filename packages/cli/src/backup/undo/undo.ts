@@ -68,7 +68,12 @@ export class UndoPlan {
   }
 
   /** It reads everything that `apply` needs, and changes nothing. */
-  static async make(link: NodeConnections, reading: PointReading, points: UndoPoints, options: UndoOptions): Promise<UndoPlan> {
+  static async make(
+    link: NodeConnections,
+    reading: PointReading,
+    points: UndoPoints,
+    options: UndoOptions,
+  ): Promise<UndoPlan> {
     const { history } = points;
     const plan = new UndoPlan(link, await openPoint(reading, history.lineageOf(points.before)), options);
     const after = await openPoint(reading, history.lineageOf(points.after));
@@ -117,7 +122,12 @@ export class UndoPlan {
     return { changedKeys, overtaken, problems: [...problems] };
   }
 
-  async *#decide(batches: AsyncIterable<Difference[]>, store: BackupPlan, window: UndoWindow, knownUntilMs: number): EntryChunks {
+  async *#decide(
+    batches: AsyncIterable<Difference[]>,
+    store: BackupPlan,
+    window: UndoWindow,
+    knownUntilMs: number,
+  ): EntryChunks {
     const knownUntil = new Uint8Array(8);
     writeU53(knownUntil, 0, stampFromWallMs(knownUntilMs));
     for await (const batch of batches) {
@@ -155,19 +165,24 @@ async function* entriesInOrder(point: OpenPoint, selection: KeySelection, { onRe
 async function* lastWritesOf(changes: EntryReader, selection: KeySelection): EntryChunks {
   for await (const entries of chunksOf(changes)) {
     const marks = entries.filter((entry) => isMark(entry.kind) && isSelected(selection, entry));
-    yield marks.map((mark) => markOf(DELETED_MARK_KIND, mark, mark.number, mark.kind === DELETED_MARK_KIND ? NO_BYTES : EXISTS));
+    yield marks.map((mark) =>
+      markOf(DELETED_MARK_KIND, mark, mark.number, mark.kind === DELETED_MARK_KIND ? NO_BYTES : EXISTS),
+    );
   }
 }
 
 /** The streams are the states before and after the window, and the last writes within and after it. */
-async function* differencesOf(...streams: [EntryReader, EntryReader, EntryReader, EntryReader]): AsyncGenerator<Difference[]> {
+async function* differencesOf(
+  ...streams: [EntryReader, EntryReader, EntryReader, EntryReader]
+): AsyncGenerator<Difference[]> {
   const cursors = await Promise.all(streams.map((stream) => KeyCursor.open(stream)));
   const [before, after, within, later] = cursors as [KeyCursor, KeyCursor, KeyCursor, KeyCursor];
   const lastWriteOf = (key: MarkedKey | undefined): LastWrite | undefined =>
     key && { stamp: key.stamp, exists: key.mark?.value.length === EXISTS.length };
   let batch: Difference[] = [];
   while (before.current !== undefined || after.current !== undefined) {
-    const order = before.current === undefined ? 1 : after.current === undefined ? -1 : compareKeys(before.current, after.current);
+    const order =
+      before.current === undefined ? 1 : after.current === undefined ? -1 : compareKeys(before.current, after.current);
     const { db, key: name, place } = (order <= 0 ? before.current : after.current) as MarkedKey;
     const { isEqual, last } = await compareEntries(order <= 0 ? before : undefined, order >= 0 ? after : undefined);
     if (!isEqual) {

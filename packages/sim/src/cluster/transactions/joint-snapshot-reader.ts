@@ -58,7 +58,11 @@ function textOf(engine: Engine, snapshot: Snapshot, key: EngineKey): string {
   return textOfValue(key, found, (db, id, number) => find(engine, snapshot, new PageKey().aim(db, id, number))?.value);
 }
 
-export function textOfValue(key: EngineKey, found: { type: number; value: ByteRange }, readPage: PageReader['readPage']): string {
+export function textOfValue(
+  key: EngineKey,
+  found: { type: number; value: ByteRange },
+  readPage: PageReader['readPage'],
+): string {
   if (found.type === STRING) return latin1Text(found.value.view());
   const pages: PageReader = {
     treeSizes: DEFAULT_TREE_SIZE_LIMITS,

@@ -104,10 +104,13 @@ export class PointFollower {
     const skipsSecondRead = this.#world.probe.planted('point-names-before-snapshot');
     return {
       cursor: () => this.#presentCursors(),
-      namesAfter: async (cursor) => (skipsSecondRead && taken.length > 0 ? { cursor, names: [] } : this.#namesAfter(cursor)),
+      namesAfter: async (cursor) =>
+        skipsSecondRead && taken.length > 0 ? { cursor, names: [] } : this.#namesAfter(cursor),
       snapshot: async () => {
         const sent = this.#nextEvent();
-        const plan = JSON.parse(latin1Text((await this.#ask(0, ['TORC.BACKUP', 'SNAPSHOT'])) as Uint8Array)) as JointSnapshotPlan;
+        const plan = JSON.parse(
+          latin1Text((await this.#ask(0, ['TORC.BACKUP', 'SNAPSHOT'])) as Uint8Array),
+        ) as JointSnapshotPlan;
         taken.push(plan);
         return { plan, sent, replied: this.#nextEvent() };
       },
@@ -143,9 +146,16 @@ export class PointFollower {
     return { cursor: cursors, names };
   }
 
-  async #readChanges(names: readonly string[], plan: JointSnapshotPlan, earlier: JointSnapshotPlan | undefined): Promise<BackupEntry[]> {
+  async #readChanges(
+    names: readonly string[],
+    plan: JointSnapshotPlan,
+    earlier: JointSnapshotPlan | undefined,
+  ): Promise<BackupEntry[]> {
     const entries: BackupEntry[] = [];
-    const groups = Map.groupBy([...new Set(names)].sort((a, b) => databaseOfKey(a) - databaseOfKey(b) || positionOf(a) - positionOf(b)), (key) => `${snapshotIdOf(plan, key)} ${snapshotIdOf(earlier, key)}`);
+    const groups = Map.groupBy(
+      [...new Set(names)].sort((a, b) => databaseOfKey(a) - databaseOfKey(b) || positionOf(a) - positionOf(b)),
+      (key) => `${snapshotIdOf(plan, key)} ${snapshotIdOf(earlier, key)}`,
+    );
     for (const [ids, keys] of groups) {
       const [id = '', earlierId = ''] = ids.split(' ');
       const holder = this.#world.members.find(({ member }) => member?.transactions.heldSnapshots.has(id) === true);
@@ -196,7 +206,9 @@ export class PointFollower {
   async #ask(db: number, words: readonly (string | Uint8Array)[], at: SimMember = this.#entry): Promise<Reply> {
     const { promise, resolve } = Promise.withResolvers<Reply | undefined>();
     const replies: Reply[] = [];
-    const connection = at.connectRaw((reply) => void (replies.push(structuredCopy(reply)) === 2 && resolve(replies[1])));
+    const connection = at.connectRaw(
+      (reply) => void (replies.push(structuredCopy(reply)) === 2 && resolve(replies[1])),
+    );
     for (const command of [['SELECT', String(db)], words]) connection.send(encodeRespCommand(command));
     const timer = this.#world.clock.setTimer(REPLY_WITHIN_MS, () => resolve(undefined));
     const reply = await promise;

@@ -177,7 +177,8 @@ export class TransactionWorkload {
       this.#snapshots.push({ name, sent, replied, outcome: 'applied', appends: false, reads });
       this.#world.probe.reached('point: checked');
       for (const [key, marks] of this.#readSnapshot(point.plan) ?? [])
-        if (marks.join() !== reads.get(key)?.join()) this.#wrongPoints.push(`${name} differs from its snapshot in ${key}`);
+        if (marks.join() !== reads.get(key)?.join())
+          this.#wrongPoints.push(`${name} differs from its snapshot in ${key}`);
     } catch (error) {
       if (!(error instanceof DamagedCollectionError)) throw error;
       this.#wrongPoints.push(`${name} has a damaged list: ${error.message}`);
