@@ -206,9 +206,9 @@ export class PointFollower {
   async #ask(db: number, words: readonly (string | Uint8Array)[], at: SimMember = this.#entry): Promise<Reply> {
     const { promise, resolve } = Promise.withResolvers<Reply | undefined>();
     const replies: Reply[] = [];
-    const connection = at.connectRaw(
-      (reply) => void (replies.push(structuredCopy(reply)) === 2 && resolve(replies[1])),
-    );
+    const connection = at.connectRaw((reply) => {
+      if (replies.push(structuredCopy(reply)) === 2) resolve(replies[1]);
+    });
     for (const command of [['SELECT', String(db)], words]) connection.send(encodeRespCommand(command));
     const timer = this.#world.clock.setTimer(REPLY_WITHIN_MS, () => resolve(undefined));
     const reply = await promise;
