@@ -1,5 +1,6 @@
 /** Follows a standalone node through changes of every type, compactions, flushes and restarts of the follower. */
 import assert from 'node:assert/strict';
+import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -19,6 +20,7 @@ import {
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
 import { until } from '@torc/testkit/until';
+import { open } from 'torc';
 import { FollowedLocation } from '../../support/followed-location.ts';
 import { StandaloneNode } from '../../support/standalone-node.ts';
 
@@ -120,6 +122,29 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
     const { backups, ranges } = await location.history();
     assert.ok(backups.length <= 5 && ranges.length === 1, JSON.stringify([backups, ranges]));
     assert.match(await torc('verify short', 1), /recovery points are intact/);
+  });
+
+  test('an embedded store is followed', async () => {
+    await using store = await open();
+    const { port } = await store.listen({ port: 0 });
+    await using location = new FollowedLocation(join(place.folder, 'embedded'));
+    await location.follow(port);
+    await store.put('order', 'paid');
+    await location.restore((await location.nextPoint(port)).timeMs, target.port);
+    assert.equal(replyToText((await sendCommands(target.port, ['GET', 'order']))[0]), 'paid');
+  });
+
+  test("the manual's user follows a database with siblings", async () => {
+    const [source, copy] = [await place.node('--bucket', 'db2:siblings'), await place.node('--bucket', 'db2:siblings')];
+    const page = readFileSync(new URL('../../../docs/operating/backup.md', import.meta.url), 'utf8');
+    await sendCommands(source, ['ACL', 'SETUSER', ...(/^user (.*)$/m.exec(page)?.[1] ?? '').split(' ')]);
+    const url = `redis://backup:password@127.0.0.1:${source}`;
+    const follower = await place.start(/created/, 'backup', 'follow', 'siblings', '--every', '100ms', '--url', url);
+    await sendCommands(source, ['SELECT', '2'], ...['old', 'new'].map((one) => ['TORC.PUT', 'cart', one, 'CONTEXT', '01']));
+    await new FollowedLocation(join(place.folder, 'siblings')).nextPoint(source);
+    assert.equal(await follower.stop(), 0, follower.output);
+    await torc('restore siblings', copy);
+    assert.match(replyToText((await sendCommands(copy, ['SELECT', '2'], ['TORC.GET', 'cart']))[1]), /\bnew\b.*\bold\b/s);
   });
 
   test('the command survives being killed, encrypts, reports its point, and refuses another store', async () => {

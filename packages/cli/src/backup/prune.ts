@@ -6,7 +6,7 @@
  * 3. The newest backup is always kept, so a backup that begins meanwhile can build on it.
  * 4. Nothing is deleted unless the manifests of the store's kept backups can be read, and their files exist.
  * 5. Only the backups of the location's store are counted and deleted, unless the user includes the others.
- * 6. A backup whose manifest is locked by a retention rule keeps all its files.
+ * 6. A backup whose manifest or points are locked by a retention rule keeps all its files.
  * 7. Recovery points and their backups are pruned only by age, and the points first.
  */
 import { basename, dirname } from 'node:path/posix';
@@ -25,7 +25,7 @@ import { BackupError, DamagedBackup, LockedFile } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
 import { type Manifest, backupPartsOf } from './manifest.ts';
 import { PointHistory } from './points/history.ts';
-import { retainPoints } from './points/retention.ts';
+import { type PointRetention, retainPoints } from './points/retention.ts';
 import { locationOwnerIdsForNextBackup, wrongStoreMessage } from './store-id.ts';
 import type { BackupTargetFileInfo } from './target.ts';
 
@@ -65,15 +65,15 @@ export async function prune(archive: BackupArchive, options: PruneOptions): Prom
   const foreign = isForAllStores ? new Map<string, string[]>() : await foreignBackups(archive, folders, plan);
   const own = folders.filter(({ id }) => !foreign.has(id));
   const history = await PointHistory.read(archive);
-  const points = retainPoints(history, typeof keep === 'number' ? 0 : nowMs - keep.forMs, new Set(foreign.keys()));
-  const kept = keptOf(own, history, points.backupIds, options);
+  const sinceMs = typeof keep === 'number' ? 0 : nowMs - keep.forMs;
+  const retain = (limitMs: number): PointRetention => retainPoints(history, limitMs, new Set(foreign.keys()));
+  const planned = retain(sinceMs);
+  const kept = keptOf(own, history, planned.backupIds, options);
   const needed = new Set([...(await neededFiles(archive, folders, kept)), ...[...foreign.values()].flat()]);
   const unneeded = folders.flatMap(({ files }) => files).filter(({ name }) => !needed.has(name));
-  const lockedPoints = isDryRun ? new Set<string>() : await deleteFiles(archive, points.deletedFiles);
-  // A point that stays needs the backup that it builds on.
-  const mayDelete = !isDryRun && lockedPoints.size === 0;
-  const staying = mayDelete ? await deleteUnlessLocked(archive, unneeded) : new Set(lockedPoints);
-  if (lockedPoints.size > 0) for (const { name } of unneeded) staying.add(name);
+  const points = isDryRun ? planned : await deletePoints(archive, history, sinceMs, retain);
+  const lockedIds = [...points.backupIds].filter((id) => !planned.backupIds.has(id));
+  const staying = isDryRun ? new Set<string>() : await deleteUnlessLocked(archive, unneeded, lockedIds);
   const outdated = own.filter(({ id, state }) => state !== 'no-manifest' && !kept.includes(id));
   const locked = outdated.filter(({ id, state }) =>
     staying.has(`${id}/${state === 'complete' ? MANIFEST_FILE : BACKUP_RUNNING_MARKER_FILE}`),
@@ -83,7 +83,7 @@ export async function prune(archive: BackupArchive, options: PruneOptions): Prom
     ofOtherStores: [...foreign.keys()].reverse(),
     deleted: outdated.filter((folder) => !locked.includes(folder)).map(({ id }) => id),
     locked: locked.map(({ id }) => id),
-    deletedPoints: points.deletedCount - [...lockedPoints].filter((name) => name.endsWith('.point')).length,
+    deletedPoints: points.deletedCount,
     freedBytes: sumBy([...unneeded, ...points.deletedFiles], (file) => (staying.has(file.name) ? 0 : file.sizeBytes)),
   };
 }
@@ -108,6 +108,26 @@ async function settledFolders(archive: BackupArchive, nowMs: number): Promise<Ba
   );
 }
 
+/**
+ * Returns what was achieved. Newer files are locked for longer, so if the newest outdated point is locked, it tries the
+ * points before each earlier backup instead. A locked point thus keeps all that it needs.
+ */
+async function deletePoints(
+  archive: BackupArchive,
+  history: PointHistory,
+  sinceMs: number,
+  retain: (sinceMs: number) => PointRetention,
+): Promise<PointRetention> {
+  const bases = history.restorable.filter((point) => point.takenMs < sinceMs && history.neededBy(point) === undefined);
+  for (const limitMs of [sinceMs, ...bases.map(({ takenMs }) => takenMs).reverse()]) {
+    const retention = retain(limitMs);
+    if ((await deleteFiles(archive, retention.deletedFiles.slice(0, 1))).size > 0) continue;
+    await deleteFiles(archive, retention.deletedFiles.slice(1));
+    return retention;
+  }
+  return retain(0);
+}
+
 /** Returns the names of the files that are locked. */
 async function deleteFiles(archive: BackupArchive, files: readonly BackupTargetFileInfo[]): Promise<Set<string>> {
   const locked = new Set<string>();
@@ -124,8 +144,9 @@ async function deleteFiles(archive: BackupArchive, files: readonly BackupTargetF
 async function deleteUnlessLocked(
   archive: BackupArchive,
   files: readonly BackupTargetFileInfo[],
+  lockedIds: readonly string[],
 ): Promise<Set<string>> {
-  const staying = new Set<string>();
+  const staying = new Set(lockedIds.map((id) => `${id}/${MANIFEST_FILE}`));
   const deleteAll = async (isDue: (file: string) => boolean): Promise<void> => {
     const due = files.filter(({ name }) => isDue(basename(name)) && !staying.has(name));
     for (const name of await deleteFiles(archive, due)) staying.add(name);

@@ -27,6 +27,20 @@ test('torc backup with MinIO', NEEDS_MINIO, async (context) => {
     assert.match(await torc(`verify ${location}`), /is intact: 1 key$/m);
   });
 
+  await context.test('follows with encryption, and undoes a mistake', async () => {
+    const port = await place.node();
+    await sendCommands(port, ['SET', 'order', '1']);
+    await place.sh(`echo ${'7'.repeat(64)} > key`);
+    const options = ['s3://bucket/points', '--key-file', 'key', '--port', String(port)];
+    const follower = await place.start(/created the backup/, 'backup', 'follow', ...options, '--every', '200ms');
+    const from = new Date().toISOString();
+    await sendCommands(port, ['DEL', 'order']);
+    const undone = await place.sh(`torc backup undo ${options.join(' ')} --from ${from} --to now --yes`);
+    assert.match(undone.text, /^returned 1 key/m, undone.err);
+    assert.equal(await follower.stop(), 0, follower.output);
+    assert.match((await place.sh(`torc backup verify ${options.join(' ')}`)).text, /recovery points are intact/);
+  });
+
   await context.test('explains a wrong bucket or secret', async () => {
     const list = async (url: string): Promise<unknown> => (await S3Target.open(url, { note: () => {} })).list(/./);
     await assert.rejects(list('s3://absent'), /bucket of s3:\/\/absent does not exist/);

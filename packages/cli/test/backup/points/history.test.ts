@@ -139,13 +139,14 @@ test("pruning by count leaves the points alone, and a follower's pruning leaves 
   assert.deepEqual((await location.prune({ forMs: 1000 })).deleted, [second]);
 });
 
-test('a point that the bucket has locked keeps its backup', async (context) => {
+test('a point that the bucket has locked keeps all that it needs, and older ones are deleted', async (context) => {
   const location = await Location.create();
   context.mock.method(location, 'delete', async (name: string) => {
-    if (name.endsWith('.point')) throw new LockedFile('locked');
+    if (Number(/(\d+)-[\d-]+\.point$/.exec(name)?.[1]) >= 50_000) throw new LockedFile('locked');
     location.files.delete(name);
   });
   const { deletedPoints, deleted, locked } = await location.prune({ forMs: 1000 });
-  assert.deepEqual([deletedPoints, deleted.length, locked.length], [0, 0, 2]);
+  assert.deepEqual([deletedPoints, deleted.length, locked.length], [4, 1, 1]);
+  assert.equal(await location.ranges(), '40-60 90-100 110-120');
   assert.equal(await location.problems(), '');
 });
