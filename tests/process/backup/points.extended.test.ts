@@ -19,6 +19,7 @@ import {
 } from '@torc/testkit/clients/store-contents';
 import { freePorts } from '@torc/testkit/processes/free-ports';
 import { TorcShellSandbox } from '@torc/testkit/processes/running-torc';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { open } from 'torc';
 import { FollowedLocation } from '../../support/followed-location.ts';
@@ -135,7 +136,8 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
   });
 
   test("the manual's user follows a database with siblings", async () => {
-    const [source, copy] = [await place.node('--bucket', 'db2:siblings'), await place.node('--bucket', 'db2:siblings')];
+    await using ring = await TorcRing.start({ nodes: 1, flags: ['--partitions', '16', '--bucket', 'db2:siblings'] });
+    const { port: source } = ring.node(1);
     const page = readFileSync(new URL('../../../docs/operating/backup.md', import.meta.url), 'utf8');
     await sendCommands(source, ['ACL', 'SETUSER', ...(/^user (.*)$/m.exec(page)?.[1] ?? '').split(' ')]);
     const url = `redis://backup:password@127.0.0.1:${source}`;
@@ -143,8 +145,9 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
     await sendCommands(source, ['SELECT', '2'], ...['old', 'new'].map((one) => ['TORC.PUT', 'cart', one, 'CONTEXT', '01']));
     await new FollowedLocation(join(place.folder, 'siblings')).nextPoint(source);
     assert.equal(await follower.stop(), 0, follower.output);
-    await torc('restore siblings', copy);
-    assert.match(replyToText((await sendCommands(copy, ['SELECT', '2'], ['TORC.GET', 'cart']))[1]), /\bnew\b.*\bold\b/s);
+    await sendCommands(source, ['FLUSHALL']);
+    await torc('restore siblings --replace', source);
+    assert.match(replyToText((await sendCommands(source, ['SELECT', '2'], ['TORC.GET', 'cart']))[1]), /\bnew\b.*\bold\b/s);
   });
 
   test('the command survives being killed, encrypts, reports its point, and refuses another store', async () => {
