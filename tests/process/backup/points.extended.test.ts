@@ -142,12 +142,19 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
     await sendCommands(source, ['ACL', 'SETUSER', ...(/^user (.*)$/m.exec(page)?.[1] ?? '').split(' ')]);
     const url = `redis://backup:password@127.0.0.1:${source}`;
     const follower = await place.start(/created/, 'backup', 'follow', 'siblings', '--every', '100ms', '--url', url);
-    await sendCommands(source, ['SELECT', '2'], ...['old', 'new'].map((one) => ['TORC.PUT', 'cart', one, 'CONTEXT', '01']));
+    await sendCommands(
+      source,
+      ['SELECT', '2'],
+      ...['old', 'new'].map((one) => ['TORC.PUT', 'cart', one, 'CONTEXT', '01']),
+    );
     await new FollowedLocation(join(place.folder, 'siblings')).nextPoint(source);
     assert.equal(await follower.stop(), 0, follower.output);
     await sendCommands(source, ['FLUSHALL']);
     await torc('restore siblings --replace', source);
-    assert.match(replyToText((await sendCommands(source, ['SELECT', '2'], ['TORC.GET', 'cart']))[1]), /\bnew\b.*\bold\b/s);
+    assert.match(
+      replyToText((await sendCommands(source, ['SELECT', '2'], ['TORC.GET', 'cart']))[1]),
+      /\bnew\b.*\bold\b/s,
+    );
   });
 
   test('the command survives being killed, encrypts, reports its point, and refuses another store', async () => {
