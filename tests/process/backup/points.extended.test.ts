@@ -140,8 +140,9 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
     const { port: source } = ring.node(1);
     const page = readFileSync(new URL('../../../docs/operating/backup.md', import.meta.url), 'utf8');
     await sendCommands(source, ['ACL', 'SETUSER', ...(/^user (.*)$/m.exec(page)?.[1] ?? '').split(' ')]);
-    const url = `redis://backup:password@127.0.0.1:${source}`;
-    const follower = await place.start(/created/, 'backup', 'follow', 'siblings', '--every', '100ms', '--url', url);
+    await place.sh('echo password > password');
+    const login = ['--port', String(source), '--user', 'backup', '--password-file', 'password'];
+    const follower = await place.start(/created/, 'backup', 'follow', 'siblings', '--every', '100ms', ...login);
     await sendCommands(
       source,
       ['SELECT', '2'],

@@ -234,7 +234,7 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
 
   test("the manual's commands and ACL user work, and a metric reports the time of the last backup", async () => {
     const page = readFileSync(new URL('../../../docs/operating/backup.md', import.meta.url), 'utf8');
-    const [backUp = '', restore = '', user = ''] = [...page.matchAll(/^```\w+\n(.*?)^```$/gms)].map(
+    const [backUp = '', restore = '', , user = ''] = [...page.matchAll(/^```\w+\n(.*?)^```$/gms)].map(
       ([, lines]) => lines,
     );
     await sendCommands(source, ['ACL', 'SETUSER', ...user.trim().split(' ').slice(1)]);
