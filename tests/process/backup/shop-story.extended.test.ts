@@ -64,6 +64,7 @@ test('after an undo the orders are back, later writes are kept, and no revoked s
   await sleep(50);
   const fromMs = Date.now();
   assert.equal(await redis.del(...victims), ORDERS);
+  assert.equal(await redis.del('order:3'), 0);
   const toMs = Date.now();
   await sleep(50);
   await redis.del('session:late', 'customer:erased');

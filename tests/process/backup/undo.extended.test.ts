@@ -18,6 +18,7 @@ import {
   readAllKeys,
   sendCommands,
 } from '@torc/testkit/clients/store-contents';
+import { until } from '@torc/testkit/until';
 import { FollowedLocation } from '../../support/followed-location.ts';
 import { StandaloneNode } from '../../support/standalone-node.ts';
 
@@ -86,7 +87,22 @@ test('changes of every type are undone, by prefix and database and then all', as
 
 test('an undo of a flush can be interrupted within a large collection, and repeated', async (context) => {
   const store = await followedNode(context);
-  const window = await store.mistake(['FLUSHALL']);
+  await store.run(...arrayOf(1500, (index) => ['SET', `many:${index}`, 'x']));
+  await store.location.nextPoint(store.node.port);
+  const original = await readAllKeys(store.node.port);
+  await sleep(200);
+  const early = await store.mistake(['FLUSHALL']);
+  await until(
+    'the collector has finished the flush',
+    60_000,
+    async () => !store.node.server.node.engine.flushMarks.any,
+  );
+  const window = { fromMs: early.fromMs, toMs: (await store.location.nextPoint(store.node.port)).takenMs };
+  // A flush after the window is not undone. If a point lies between the two, the plan is empty, and otherwise refused.
+  const before = await store
+    .plan({ db: 0, ...early, toMs: early.fromMs + 1 })
+    .then(({ changeCount }) => changeCount, String);
+  assert.match(String(before), /^0$|may have been flushed or deleted after the window/);
   await store.run(['SET', 'string:2', 'later']);
   const link = linkTo(store.node.port);
   const [plan, ask] = [await store.plan(window, link), link.ask.bind(link)];
@@ -102,7 +118,7 @@ test('an undo of a flush can be interrupted within a large collection, and repea
   const again = await store.plan(window);
   assert.ok(again.changeCount > 0 && again.changeCount < plan.changeCount);
   await again.apply(() => {});
-  assertSameContents(await readAllKeys(store.node.port), store.original.set('0 string:2', 'string [-1, later]'));
+  assertSameContents(await readAllKeys(store.node.port), original.set('0 string:2', 'string [-1, later]'));
 });
 
 test('a key that is written after the window or after the plan stays, even if its tombstone is purged', async (context) => {
@@ -117,7 +133,9 @@ test('a key that is written after the window or after the plan stays, even if it
 
   await store.run(['SET', 'huge', 'new'], ['SET', 'string:1', 'x'], ['DEL', 'string:1']);
   await store.node.compact();
-  assert.equal((await plan.apply(() => {})).overtaken.count, 4);
+  const { overtaken, problems } = await plan.apply(() => {});
+  assert.equal(overtaken.count, 4);
+  assert.match(problems.join(), /run it again/);
   // The purge has put every absent key in doubt. The next point shows which of them were written.
   await store.location.nextPoint(store.node.port);
   assert.equal((await (await store.plan(window)).apply(() => {})).changedKeys, 2);

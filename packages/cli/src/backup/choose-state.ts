@@ -28,10 +28,21 @@ export type WithProgress = <T>(
 /** Without an id or a time, it chooses the newest state. It never falls back to an older one. */
 export async function chooseState(archive: BackupArchive, id?: string, atMs?: number): Promise<StateChoice> {
   const history = id === undefined ? await PointHistory.read(archive) : undefined;
-  if (history !== undefined && atMs !== undefined) return choosePoint(archive, history, atMs);
+  if (history !== undefined && atMs !== undefined) {
+    const pointMs = history.restorable.findLast(({ timeMs }) => timeMs <= atMs)?.timeMs ?? 0;
+    const created = history.backups.find((one) => one.pointMs === undefined && one.finishedMs <= atMs);
+    if (created === undefined || created.startedMs <= pointMs) return choosePoint(archive, history, atMs);
+    const age = `it is newer than the recovery points, and ${spanText(atMs - created.startedMs)} older than that time`;
+    const backup = await archive.manifest(created.id);
+    return { manifest: backup, warnings: [age, ...undeliveredHintWarnings(backup)] };
+  }
   const manifest = await archive.choose(id);
   const newest = history?.points.at(-1);
-  if (history === undefined || newest === undefined || (!manifest.point && manifest.startedMs > newest.timeMs))
+  if (
+    history === undefined ||
+    newest === undefined ||
+    (!manifest.point && manifest.startedMs > (history.restorable.at(-1)?.timeMs ?? 0))
+  )
     return { manifest, warnings: undeliveredHintWarnings(manifest) };
   return choosePoint(archive, history, newest.timeMs);
 }

@@ -25,6 +25,8 @@ export interface LastWrite {
   /** The stamp of the key's value or tombstone, or 0 if it has neither. */
   readonly stamp: number;
   readonly exists: boolean;
+  /** The stamp of the last write that changed the key. It is lower after a delete of a key that was missing. */
+  readonly changedStamp?: number;
 }
 
 export function placeFinderOf({ shares }: BackupPlan): (name: KeyName) => Place {
@@ -65,6 +67,8 @@ export function readLastWrites(
     const replies = await inParallel(batches, REQUESTS_AT_ONCE, ({ db, first, entries }) =>
       link.ask(['TORC.BACKUP', 'STAMPS', String(db), String(first), entries.written]),
     );
-    return (replies as [number, number][][]).flat().map(([stamp, exists]) => ({ stamp, exists: exists === 1 }));
+    return (replies as [number, number, number][][])
+      .flat()
+      .map(([stamp, exists, changedStamp]) => ({ stamp, exists: exists === 1, changedStamp }));
   });
 }

@@ -66,7 +66,8 @@ export async function prune(archive: BackupArchive, options: PruneOptions): Prom
   const own = folders.filter(({ id }) => !foreign.has(id));
   const history = await PointHistory.read(archive);
   const sinceMs = typeof keep === 'number' ? 0 : nowMs - keep.forMs;
-  const retain = (limitMs: number): PointRetention => retainPoints(history, limitMs, new Set(foreign.keys()));
+  const retain = (limitMs: number): PointRetention =>
+    retainPoints(history, limitMs, new Set(foreign.keys()), nowMs - ABANDONED_MS);
   const planned = retain(sinceMs);
   const kept = keptOf(own, history, planned.backupIds, options);
   const needed = new Set([...(await neededFiles(archive, folders, kept)), ...[...foreign.values()].flat()]);

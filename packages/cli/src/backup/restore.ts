@@ -170,7 +170,8 @@ export class BackupRestorer {
   #addsUsers(plan: BackupPlan): boolean {
     // `check` has found the databases empty if it refuses keys, and a whole restore covers all of them.
     const isEmpty = this.#options.existing === 'refuse' || plan.databases.every(({ keys }) => keys === 0);
-    return this.#isWhole && (isEmpty || this.#options.addsUsers === true);
+    const isResumed = this.#options.existing === 'keep' && plan.unfinishedRestore?.backupMs === this.#state.timeMs;
+    return this.#isWhole && (isEmpty || isResumed || this.#options.addsUsers === true);
   }
 
   async #restoreUsers(adds: boolean, kept: RestoreReport['kept'], isDryRun: boolean): Promise<UserReport> {

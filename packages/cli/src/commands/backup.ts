@@ -311,6 +311,11 @@ async function restore(archive: BackupArchive, flags: BackupFlags, link: NodeCon
   const pointMs = choice.lineage?.points.at(-1)?.timeMs;
   const outline = stateOfBackup(archive, choice.manifest);
   await new BackupRestorer(link, { ...outline, timeMs: pointMs ?? outline.timeMs }, options).check();
+  if (pointMs !== undefined || flags.at !== undefined)
+    warn(
+      `chose ${pointMs === undefined ? outline.name : `the recovery point ${explainedTimeText(pointMs, Date.now())}`}`,
+    );
+  for (const warning of choice.warnings) warn(warning);
   await using scratch = new ScratchTarget();
   const state = await openState(archive, scratch, choice, options.databases, withProgress);
   const restoration = new BackupRestorer(link, state, options);
@@ -320,7 +325,7 @@ async function restore(archive: BackupArchive, flags: BackupFlags, link: NodeCon
     ? withProgress('counting', totalBytes, (add) => restoration.preview(add))
     : withProgress('restoring', totalBytes, (add) => restoration.write(add)));
   printReport(flags, { ...report, pointMs }, restoreReportText(state.name, report, flags.dryRun));
-  for (const warning of [...report.problems, ...report.notes, ...choice.warnings]) warn(warning);
+  for (const warning of [...report.problems, ...report.notes]) warn(warning);
   return report.problems.length === 0 ? 0 : EXIT_FAILED;
 }
 
@@ -343,7 +348,6 @@ async function undo(archive: BackupArchive, flags: BackupFlags, link: NodeConnec
   );
   const pointMs = points.before.timeMs;
   if (!json) process.stdout.write(`${printable(undoPlanText(pointMs, plan.lists, Date.now()))}\n`);
-  for (const warning of points.warnings) warn(warning);
   const isWanted = plan.changeCount > 0 && !flags.dryRun;
   const isConfirmed = isWanted && (flags.yes || (!json && (await confirm('Proceed?')) === true));
   const result = isConfirmed ? await applyUndo(plan, link, archive, options) : undefined;

@@ -17,6 +17,17 @@ const CASES: readonly (readonly [Verdict, string, Partial<KeyEvidence>])[] = [
   ['undo', 'overwritten', { existsAfter: true, within: set(15), present: set(15) }],
   ['undo', 'given an expiry that has passed since', { existsAfter: true, within: set(15), later: del(15) }],
   ['undo', 'trimmed, and rewritten by the collector', { existsAfter: true, within: set(22), present: set(15) }],
+  ['undo', 'deleted twice', { within: del(15), present: { ...del(16), changedStamp: del(15).stamp } }],
+  [
+    'since',
+    'deleted again after the window',
+    { within: del(15), present: { ...del(30), changedStamp: del(15).stamp } },
+  ],
+  [
+    'earlier',
+    'deleted before the window, and again in it',
+    { within: del(15), present: { ...del(15), changedStamp: del(9).stamp } },
+  ],
   ['undo', 'flushed', {}],
   ['undo', 'written before the window, and flushed', { within: set(9) }],
   ['undo', 'overwritten while the feed was lost', { existsAfter: true, present: set(15) }],

@@ -54,6 +54,7 @@ import {
   encodeSiblings,
 } from './entry.ts';
 import { type BackupPartition, shareContains } from './backup-partition.ts';
+import { writeStampOf } from './last-write.ts';
 import { SnapshotLookups, valueAt } from './snapshot-lookups.ts';
 
 /** Each record that is visited counts as this many bytes besides its entry. */
@@ -136,7 +137,7 @@ export class BatchReader {
       const walk = await lookups.find(encoded);
       const [id, keepsSiblings] = [walk && pagedIdAt(walk, this.#wallMs), this.#node.keepsSiblings(db)];
       const stamp = walk === undefined ? 0 : readHighestVersionVectorStamp(walk.recordBytes, walk.recordStart);
-      const number = this.#node.clientStampOf(stamp);
+      const number = writeStampOf(this.#node, stamp);
       const mark = (kind: number): void =>
         this.#add({ kind, number, key, value: NO_BYTES }, { db, position, hash: 0 }, 0);
       const mayPatch = id && !keepsSiblings && earlier?.shares.some((share) => shareContains(share, db, position));

@@ -1,19 +1,31 @@
 /** Identifies the last write of a key, for a dry run of a restore and for an undo. */
 import { readU53 } from '@torc/base/bytes';
+import { ABSENT_RECORD_VERSION_DOT } from '@torc/storage/absent-record';
 import type { Call } from '@torc/commands/call';
 import { holdReplyUntilReadValueCommits } from '@torc/commands/key-access';
 import type { BackupEntry } from './entry.ts';
 
 /**
- * The stamp is the highest in the record's version vector, so it rises with every write and delete, and is the same on
- * all replicas. It is 0 if the key has no record. The collector's rewrites do not count, while the leader knows them.
+ * Returns the stamp by which points and undos know a record, from the highest in its version vector. That rises with
+ * every write and delete, and is the same on all replicas. The collector's rewrites do not count, while the leader
+ * knows them, and neither does the record that it leaves of a flushed key.
  */
-export function lastWriteOf(call: Call, { db, key }: BackupEntry): [stamp: number, exists: 0 | 1] {
-  const { keyspace, view } = call;
+export function writeStampOf(node: Call['node'], highest: number): number {
+  return highest <= ABSENT_RECORD_VERSION_DOT.stamp ? 0 : node.clientStampOf(highest);
+}
+
+/**
+ * The stamp is 0 if the key has no record. `changed` differs from it only after a delete of a missing key, and is then
+ * the stamp of the last write that changed the key.
+ */
+export function lastWriteOf(call: Call, { db, key }: BackupEntry): [stamp: number, exists: 0 | 1, changed: number] {
+  const { keyspace, node, view } = call;
   const exists = keyspace.readMetadata(db, key, 0, key.length, view);
   holdReplyUntilReadValueCommits(call);
-  const vector = keyspace.record(db, key, 0, key.length)?.vector ?? [];
-  return [call.node.clientStampOf(Math.max(0, ...vector.map(({ upto }) => upto))), exists ? 1 : 0];
+  const { vector = [], siblings = [] } = keyspace.record(db, key, 0, key.length) ?? {};
+  const stamp = writeStampOf(node, Math.max(0, ...vector.map(({ upto }) => upto)));
+  const isTombstone = stamp !== 0 && !exists && siblings.length === 1;
+  return [stamp, exists ? 1 : 0, isTombstone ? writeStampOf(node, keyspace.stampOf(db, key, 0, key.length)) : stamp];
 }
 
 /**
@@ -23,7 +35,8 @@ export function lastWriteOf(call: Call, { db, key }: BackupEntry): [stamp: numbe
  */
 export function isUnchangedSincePlan(call: Call, mark: BackupEntry): boolean {
   const { db, key, number, value } = mark;
-  const [stamp] = lastWriteOf(call, mark);
-  if (stamp !== 0) return stamp === number;
-  return value.length === 8 && call.keyspace.stampOf(db, key, 0, key.length) <= readU53(value, 0);
+  const [stamp, exists] = lastWriteOf(call, mark);
+  if (stamp !== 0 && (number !== 0 || exists === 1)) return stamp === number;
+  // The collector may have given a flushed key a tombstone with the stamp of the flush.
+  return value.length === 8 && (stamp || call.keyspace.stampOf(db, key, 0, key.length)) <= readU53(value, 0);
 }

@@ -22,8 +22,6 @@ import { compareKeys, type PlacedKey, placeOfKey } from './key-cursor.ts';
 import { type EntryChunks, mergeChanges, readerOf } from './merge.ts';
 import type { PointHeader } from './point-file.ts';
 
-/** After a longer interruption, the follower compares all keys. */
-const FEED_KEEP_SECONDS = 3600;
 const PAGE_KEYS = 10_000;
 const DATABASES_AT_ONCE = 4;
 /** These limits are published in `docs/reference/limits.md`. Beyond them, all keys are compared. */
@@ -76,7 +74,7 @@ export class FollowedStore {
       } catch (error) {
         if (!(error instanceof LostFeed)) throw error;
       }
-      await link.ask(['TORC.FEED', 'START', 'KEEP', String(FEED_KEEP_SECONDS)], db);
+      await link.ask(['TORC.FEED', 'START'], db);
       started.push(db);
       return [db, await take()] as const;
     });

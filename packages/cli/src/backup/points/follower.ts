@@ -36,7 +36,10 @@ const MIN_GAP_MS = 15_000;
 const BACKUP_AFTER = { points: 4320, minBytes: 32 * 1024 * 1024, ageMs: 86_400_000 };
 const MAX_PRUNE_INTERVAL_MS = 3_600_000;
 const MAX_BACKUP_RETRY_MS = 300_000;
-const MAX_POINT_RETRY_MS = 1000;
+/** The pause doubles from the first value, and reaches the second only while the location fails. */
+const POINT_RETRY_MS = { first: 1000, last: 30_000 };
+/** The previous snapshot keeps replaced tables on the nodes' disks, so it is freed after failures for this long. */
+const MAX_UNUSED_SNAPSHOT_MS = 60_000;
 const REPEAT_WARNING_MS = 60_000;
 
 export interface FollowOptions {
@@ -74,6 +77,7 @@ export class BackupFollower {
   #background: { readonly link: NodeConnections; readonly done: Promise<void> } | undefined;
   #backupRetry = { failures: 0, dueMs: 0 };
   #pruneDueMs = 0;
+  #locationFailures = 0;
   #fatal: { readonly error: unknown } | undefined;
   readonly #warnedMs = new Map<string, number>();
 
@@ -140,15 +144,27 @@ export class BackupFollower {
     const [{ intervalMs }, beganMs] = [this.#options, performance.now()];
     try {
       await this.#takePoint();
+      this.#locationFailures = 0;
       if (this.#warnedMs.delete('take a recovery point')) this.#options.report('taking recovery points again');
       return Math.max(0, intervalMs - (performance.now() - beganMs));
     } catch (error) {
       if (error instanceof WrongStore) throw error;
       this.#warnOfFailure('take a recovery point', error);
-      if (error instanceof TransientBackupError) this.#store.turnToNextMember();
+      const branch = this.#branch;
+      if (branch?.snapshot !== undefined && Date.now() - branch.snapshot.timeMs > intervalMs + MAX_UNUSED_SNAPSHOT_MS) {
+        const { kept } = branch.snapshot;
+        branch.snapshot = undefined;
+        await kept.release();
+      }
+      const firstMs = Math.min(intervalMs, POINT_RETRY_MS.first);
+      if (error instanceof TransientBackupError) {
+        this.#store.turnToNextMember();
+        return firstMs;
+      }
       // Pruning may be what frees the location's disk.
-      else this.#startBackground(undefined);
-      return Math.min(intervalMs, MAX_POINT_RETRY_MS);
+      this.#startBackground(undefined);
+      this.#locationFailures += 1;
+      return Math.min(POINT_RETRY_MS.last, firstMs * 2 ** (this.#locationFailures - 1));
     }
   }
 
@@ -269,15 +285,20 @@ export class BackupFollower {
     return added.points >= BACKUP_AFTER.points || isLarge || (isOld && added.points > 0);
   }
 
+  /** Until the location has been taken over, pruning would treat the earlier store's points as this one's. */
+  get #isPruneDue(): boolean {
+    return !this.#takesOver && Date.now() >= this.#pruneDueMs;
+  }
+
   /** Backs up the branch, if one is given, and prunes if that is due. */
   #startBackground(branch: Branch | undefined): void {
     if (this.#background !== undefined || this.#stopping.signal.aborted) return;
-    if (branch === undefined && Date.now() < this.#pruneDueMs) return;
+    if (branch === undefined && !this.#isPruneDue) return;
     const link = this.#link.fork();
     const work = async (): Promise<void> => {
       try {
         if (branch !== undefined) await this.#backUp(link, branch);
-        if (Date.now() >= this.#pruneDueMs) await this.#prune();
+        if (this.#isPruneDue) await this.#prune();
       } catch (error) {
         if (!this.#stopping.signal.aborted || !(error instanceof BackupError)) this.#fatal = { error };
         this.stop();

@@ -10,7 +10,7 @@ import type { Manifest } from '../manifest.ts';
 import { timeText } from '../times.ts';
 import { type ListedPoint, listPoints, type PointListing } from './point-file.ts';
 
-export interface HistoryBackup extends Pick<Manifest, 'id' | 'storeId' | 'keyId' | 'startedMs'> {
+export interface HistoryBackup extends Pick<Manifest, 'id' | 'storeId' | 'keyId' | 'startedMs' | 'finishedMs'> {
   /** The time of the point whose state it is, if `torc backup follow` made it. */
   readonly pointMs: number | undefined;
 }
@@ -58,8 +58,8 @@ export class PointHistory implements PointListing {
     const listing = await listPoints(archive);
     const backups: HistoryBackup[] = [];
     const folders = listing.points.length === 0 ? [] : await archive.folders();
-    for await (const { id, storeId, keyId, startedMs, point } of archive.intactManifests(folders, () => {}))
-      backups.push({ id, storeId, keyId, startedMs, pointMs: point?.timeMs });
+    for await (const { id, storeId, keyId, startedMs, finishedMs, point } of archive.intactManifests(folders, () => {}))
+      backups.push({ id, storeId, keyId, startedMs, finishedMs, pointMs: point?.timeMs });
     return new PointHistory(archive.target.location, listing, backups);
   }
 

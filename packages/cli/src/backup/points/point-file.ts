@@ -3,9 +3,11 @@
  * so that a listing shows the whole history. Files are never replaced: a write with an unknown outcome, or a second
  * follower, only adds a branch, and each point is right on its own branch.
  */
+import type { CompressedBlock } from '@torc/server/backup/block';
 import { type BackupArchive, decodeBlocks, encodeBlocks } from '../archive.ts';
 import { BackupError, DamagedBackup } from '../backup-error.ts';
 import { BackupPartWriter } from '../backup-part-writer.ts';
+import { inParallel } from '../in-parallel.ts';
 import { decodeEntries } from '../layer.ts';
 import { type BackupPart, type Manifest, sha256Of, type StoreSettings } from '../manifest.ts';
 import type { EntryReader } from '../stored-state.ts';
@@ -79,18 +81,27 @@ export async function writePoint(
   header: PointHeader,
   changes: EntryReader | undefined,
 ): Promise<number> {
-  let partCount = 0;
-  const nextName = (): string => `${folderOf(times)}/${times.timeMs}-${(partCount += 1)}.data`;
+  const partNames: string[] = [];
+  const nextName = (): string => {
+    partNames.push(`${folderOf(times)}/${times.timeMs}-${partNames.length + 1}.data`);
+    return partNames.at(-1) as string;
+  };
   const writer = new BackupPartWriter(archive, nextName, PART_BYTES);
+  let rest: CompressedBlock[];
+  let parts: BackupPart[];
   try {
     for await (const entries of changes === undefined ? [] : chunksOf(changes)) {
       for (const { bytes } of entries) writer.buffer.raw(bytes);
       await writer.endPartIfFull();
     }
-  } finally {
+    [rest, parts] = [writer.takeRest(), await writer.finish()];
+  } catch (error) {
+    // Each retry would otherwise leave more parts, on a disk that may be full. Pruning deletes any that remain.
     await writer.settle();
+    await Promise.allSettled([inParallel(partNames, 8, (part) => archive.target.delete(part))]);
+    throw error;
   }
-  const [name, rest, parts] = [pointFileName(times), writer.takeRest(), await writer.finish()];
+  const name = pointFileName(times);
   const lines = Buffer.from(`torc point ${FORMAT_VERSION}\n${JSON.stringify({ name, ...header, parts })}\n`);
   const body = [lines, ...encodeBlocks(rest)];
   await archive.target.put(name, [...body, Buffer.from(sha256Of(...body))]);

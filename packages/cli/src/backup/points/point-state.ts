@@ -57,13 +57,13 @@ export function mergePoints(
   { archive, scratch, onRead }: PointReading,
   points: readonly ListedPoint[],
   onHeader: (header: PointHeader) => void,
-  adapt: (changes: EntryReader) => EntryReader = (changes) => changes,
+  adapt: (changes: EntryReader, point: ListedPoint) => EntryReader = (changes) => changes,
 ): Promise<ChangeRun> {
   return ChangeRun.merge(scratch, points, async (group) => {
     const stored = await inParallel(group, POINTS_AT_ONCE, (point) => readPoint(archive, point));
     for (const header of stored) onHeader(header);
     onRead(sumBy(group, ({ sizeBytes }) => sizeBytes));
-    return stored.map((point) => adapt(point.changes()));
+    return stored.map((one, index) => adapt(one.changes(), group[index] as ListedPoint));
   });
 }
 

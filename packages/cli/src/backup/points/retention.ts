@@ -11,8 +11,16 @@ export interface PointRetention {
   readonly deletedFiles: readonly BackupTargetFileInfo[];
 }
 
-/** Also keeps the newest point, and those that build on one of the backups `spared`. */
-export function retainPoints(history: PointHistory, sinceMs: number, spared: ReadonlySet<string>): PointRetention {
+/**
+ * Also keeps the newest point, and those that build on one of the backups `spared`. The parts of an unfinished point go
+ * once none was written after `abandonedMs`.
+ */
+export function retainPoints(
+  history: PointHistory,
+  sinceMs: number,
+  spared: ReadonlySet<string>,
+  abandonedMs: number,
+): PointRetention {
   const { points, restorable, files } = history;
   const fromMs = restorable.findLast(({ takenMs }) => takenMs <= sinceMs)?.timeMs ?? 0;
   const toMs = restorable.at(-1)?.timeMs ?? 0;
@@ -29,9 +37,12 @@ export function retainPoints(history: PointHistory, sinceMs: number, spared: Rea
     kept.add(history.neededBy(point));
   }
   const keptTimes = new Set([...kept].map((point) => point?.timeMs));
-  // Parts that are newer than every point may belong to one that is being written.
-  const endMs = Math.min(sinceMs, points.at(-1)?.timeMs ?? 0);
-  const unneeded = [...files].filter(([timeMs]) => timeMs <= endMs && !keptTimes.has(timeMs)).sort(([a], [b]) => b - a);
+  const finished = new Set(points.map(({ timeMs }) => timeMs));
+  const unneeded = [...files]
+    .filter(([timeMs, own]) =>
+      finished.has(timeMs) ? !keptTimes.has(timeMs) : own.every(({ modifiedMs }) => modifiedMs < abandonedMs),
+    )
+    .sort(([a], [b]) => Number(finished.has(b)) - Number(finished.has(a)) || b - a);
   const pointFirst = (a: BackupTargetFileInfo, b: BackupTargetFileInfo): number =>
     Number(b.name.endsWith('.point')) - Number(a.name.endsWith('.point'));
   return {

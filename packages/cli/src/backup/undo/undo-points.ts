@@ -21,7 +21,8 @@ export interface UndoPoints {
   readonly after: ListedPoint;
   /** The points of the history have all writes that were acknowledged before this time. */
   readonly knownUntilMs: number;
-  readonly warnings: readonly string[];
+  /** The time of the last comparison of all keys, if it ended after the window. The deletes before it are unknown. */
+  readonly laterComparisonMs: number | undefined;
 }
 
 export async function findUndoPoints(
@@ -63,7 +64,7 @@ function pointsOf(
   before: ListedPoint,
   after: ListedPoint,
   knownUntilMs: number,
-  { fromMs }: UndoWindow,
+  { fromMs, toMs }: UndoWindow,
 ): UndoPoints {
   const missingMs = history.missingTimes.find((timeMs) => timeMs > before.timeMs);
   if (missingMs !== undefined) {
@@ -72,14 +73,8 @@ function pointsOf(
     );
   }
   const gap = history.gapAt(fromMs);
-  const comparison = history.points.findLast(({ timeMs, previousMs }) => previousMs === 0 && timeMs > before.timeMs);
-  const warnings = [
-    ...(gap === undefined ? [] : [`${gap}: the keys return to their state before that`]),
-    ...(comparison === undefined
-      ? []
-      : [
-          `the follower compared all keys at ${timeText(comparison.timeMs)}, as it does after a flush: keys that the flush or an unrecorded delete removed may return, although that was outside the window`,
-        ]),
-  ];
-  return { history, before, after, knownUntilMs, warnings };
+  if (gap !== undefined)
+    throw new BackupError(`${gap}, so the state before the window is unknown: use --from ${timeText(before.timeMs)}`);
+  const comparison = history.points.findLast(({ takenMs, previousMs }) => previousMs === 0 && takenMs > toMs);
+  return { history, before, after, knownUntilMs, laterComparisonMs: comparison?.takenMs };
 }

@@ -17,7 +17,7 @@ export interface UndoReport extends UndoWindow {
   readonly recreate: ListedKeys;
   /** The keys that were changed in the window. */
   readonly revert: ListedKeys;
-  /** The keys that were created in the window. */
+  /** The keys that were created in the window, or whose earlier value has expired. */
   readonly delete: ListedKeys;
   /** The keys that are left alone, because they have been written since the window. */
   readonly since: ListedKeys;
@@ -51,7 +51,7 @@ export function undoPlanText(pointMs: number, lists: UndoLists, nowMs: number): 
     `Plan: return keys to the recovery point ${explainedTimeText(pointMs, nowMs)}`,
     ...listLines('recreate', lists.recreate, 'deleted in the window', EXAMPLES.changed),
     ...listLines('revert', lists.revert, 'changed in the window', EXAMPLES.changed),
-    ...listLines('delete', lists.delete, 'created in the window', EXAMPLES.changed),
+    ...listLines('delete', lists.delete, 'created in the window, or expired in the earlier state', EXAMPLES.changed),
     ...listLines('leave', lists.since, 'written after the window, by a client or an earlier undo', EXAMPLES.leftAlone),
     ...listLines('leave', lists.earlier, 'last written just before the window', EXAMPLES.changed),
   ].join('\n');
@@ -60,7 +60,7 @@ export function undoPlanText(pointMs: number, lists: UndoLists, nowMs: number): 
 export function undoResultText({ changedKeys, overtaken }: UndoResult): string {
   return [
     `returned ${countWithNounText(changedKeys, 'key')} to the earlier state`,
-    ...listLines('left', overtaken, 'written during the undo', EXAMPLES.leftAlone),
+    ...listLines('left', overtaken, 'that may have been written during the undo', EXAMPLES.leftAlone),
   ].join('\n');
 }
 

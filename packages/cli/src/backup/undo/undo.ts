@@ -10,6 +10,7 @@ import { writeU53 } from '@torc/base/bytes';
 import { stampFromWallMs } from '@torc/base/record/dot';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
 import { DELETED_MARK_KIND, isMark, NO_BYTES, REPLACED_MARK_KIND } from '@torc/server/backup/entry';
+import { BackupError } from '../backup-error.ts';
 import { inParallel } from '../in-parallel.ts';
 import type { EncodedBackupEntry } from '../layer.ts';
 import { BATCH_ENTRIES, type LastWrite, readLastWrites } from '../live-keys.ts';
@@ -18,8 +19,10 @@ import { PartitionRestorer, type RestoreJob } from '../partition-restorer.ts';
 import { ChangeRun } from '../points/change-run.ts';
 import { compareKeys, KeyCursor, type MarkedKey, type PlacedKey, placeOfKey } from '../points/key-cursor.ts';
 import { chunksOf, EntryChunk, type EntryChunks, markOf, readerOf } from '../points/merge.ts';
+import type { ListedPoint } from '../points/point-file.ts';
 import { mergePoints, type OpenPoint, openPoint, type PointReading } from '../points/point-state.ts';
 import { type EntryReader, hasExpired, isSelected, type KeySelection, selectedEntryFilter } from '../stored-state.ts';
+import { timeText } from '../times.ts';
 import { KeyList } from './key-list.ts';
 import type { UndoPoints } from './undo-points.ts';
 import { type KeyEvidence, type UndoWindow, verdictOf } from './verdict.ts';
@@ -79,7 +82,11 @@ export class UndoPlan {
     const after = await openPoint(reading, history.lineageOf(points.after));
     const lastWritesIn = async (afterMs: number, untilMs: number): Promise<EntryReader> => {
       const chosen = history.points.filter(({ timeMs }) => afterMs < timeMs && timeMs <= untilMs);
-      const adapt = (changes: EntryReader): EntryReader => readerOf(lastWritesOf(changes, plan.#selection));
+      const adapt = (changes: EntryReader, { previousMs, takenMs }: ListedPoint): EntryReader => {
+        // A delete without a tombstone has no time. Unless its point lies in the window, it counts as later.
+        const isInside = previousMs >= options.fromMs && takenMs <= options.toMs;
+        return readerOf(lastWritesOf(changes, plan.#selection, isInside ? 0 : stampFromWallMs(options.toMs + 1)));
+      };
       return (await mergePoints(reading, chosen, () => {}, adapt)).read();
     };
     const differences = differencesOf(
@@ -89,7 +96,7 @@ export class UndoPlan {
       await lastWritesIn(points.after.timeMs, Infinity),
     );
     const store = await retryOnTransientBackupError(() => link.plan());
-    const actions = plan.#decide(differences, store, options, points.knownUntilMs);
+    const actions = plan.#decide(differences, store, options, points);
     plan.#actions = await ChangeRun.write(reading.scratch, readerOf(actions));
     return plan;
   }
@@ -119,6 +126,10 @@ export class UndoPlan {
       const open = (): EntryReader => readerOf(withEarlierEntries(actions.readShare(share), share.open()));
       return new PartitionRestorer(job, { open }).run(store);
     });
+    // After a purge or a flush, the leader cannot tell whether a key without a record has been written.
+    const writes = await readLastWrites(link, store, overtaken.names);
+    if (writes.some(({ stamp }) => stamp === 0))
+      problems.add('the undo is incomplete: it left keys alone that may not have been written, so run it again');
     return { changedKeys, overtaken, problems: [...problems] };
   }
 
@@ -126,7 +137,7 @@ export class UndoPlan {
     batches: AsyncIterable<Difference[]>,
     store: BackupPlan,
     window: UndoWindow,
-    knownUntilMs: number,
+    { knownUntilMs, laterComparisonMs }: UndoPoints,
   ): EntryChunks {
     const knownUntil = new Uint8Array(8);
     writeU53(knownUntil, 0, stampFromWallMs(knownUntilMs));
@@ -139,11 +150,18 @@ export class UndoPlan {
         const action = !key.existedBefore ? 'delete' : present.exists ? 'revert' : 'recreate';
         this.lists[verdict === 'undo' ? action : verdict].add(key);
         if (verdict !== 'undo') return [];
+        if (laterComparisonMs !== undefined && present.stamp === 0) throw unknownDeleteError(laterComparisonMs);
         const kind = key.existedBefore ? REPLACED_MARK_KIND : DELETED_MARK_KIND;
         return [markOf(kind, key, present.stamp, present.exists ? NO_BYTES : knownUntil)];
       });
     }
   }
+}
+
+function unknownDeleteError(comparisonMs: number): BackupError {
+  return new BackupError(
+    `some keys may have been flushed or deleted after the window, so nothing was changed: the follower could not name the changes before ${timeText(comparisonMs)}. If those belong to the mistake, use that time for --to. Otherwise restore into another store`,
+  );
 }
 
 /** Reads the selected keys of a point in one ascending stream, however the store was partitioned. */
@@ -162,11 +180,11 @@ async function* entriesInOrder(point: OpenPoint, selection: KeySelection, { onRe
 }
 
 /** Reduces each selected change to a mark without entries, whose value says whether the key exists. */
-async function* lastWritesOf(changes: EntryReader, selection: KeySelection): EntryChunks {
+async function* lastWritesOf(changes: EntryReader, selection: KeySelection, unknownStamp: number): EntryChunks {
   for await (const entries of chunksOf(changes)) {
     const marks = entries.filter((entry) => isMark(entry.kind) && isSelected(selection, entry));
     yield marks.map((mark) =>
-      markOf(DELETED_MARK_KIND, mark, mark.number, mark.kind === DELETED_MARK_KIND ? NO_BYTES : EXISTS),
+      markOf(DELETED_MARK_KIND, mark, mark.number || unknownStamp, mark.kind === DELETED_MARK_KIND ? NO_BYTES : EXISTS),
     );
   }
 }

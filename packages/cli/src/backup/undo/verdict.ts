@@ -23,7 +23,11 @@ export interface KeyEvidence {
 /** `earlier` means that the key's last write preceded the window, and `since` that it followed it. */
 export type Verdict = 'undo' | 'earlier' | 'since';
 
-export function verdictOf({ existsAfter, within, later, present }: KeyEvidence, window: UndoWindow): Verdict {
+export function verdictOf(evidence: KeyEvidence, window: UndoWindow): Verdict {
+  const { existsAfter, within, later, present: last } = evidence;
+  // A delete of a missing key changes nothing, but after the window it shows that the key is meant to be gone.
+  const present = { stamp: last.changedStamp ?? last.stamp, exists: last.exists };
+  if (present.stamp !== last.stamp && byTime(last.stamp, window) === 'since') return 'since';
   // An expiry leaves a tombstone with the stamp of the value. A flush leaves none, and is in no point's changes.
   const recorded = within?.exists === existsAfter ? within.stamp : 0;
   // The recorded stamp may be higher, if it is that of the collector's rewrite.

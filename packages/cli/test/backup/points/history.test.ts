@@ -54,7 +54,16 @@ class Location extends MemoryTarget {
       newBackupId([], time * 1000),
       isOfPoint ? { timeMs: time * 1000, emptyShares: [] } : undefined,
     ];
-    const manifest = { id, storeId: 1, startedMs: time * 1000, hints: {}, unreachable: [], shares: [], point };
+    const manifest = {
+      id,
+      storeId: 1,
+      startedMs: time * 1000,
+      finishedMs: time * 1000,
+      hints: {},
+      unreachable: [],
+      shares: [],
+      point,
+    };
     await this.put(`${id}/manifest`, [encodeManifest(manifest as unknown as Manifest)]);
     return id;
   }
@@ -95,6 +104,12 @@ test('a late point and a failed comparison are gaps, in which no point is chosen
   assert.match(String(await location.choose(70)), /no recovery point covers .* --at 1970-01-01T00:00:50/);
   assert.match(String(await location.choose(106)), /no recovery point covers/);
   await location.addBackup(125, false);
+  assert.deepEqual(
+    [await location.choose(undefined), await location.choose(999), await location.choose(124)],
+    [undefined, undefined, 120],
+  );
+  const unfinished = { timeMs: 126_000, takenMs: 126_050, previousMs: 0, gapFromMs: 0 };
+  await writePoint(location.archive, unfinished, { cursors: {}, backup: null, hints: {}, unreachable: [] }, undefined);
   assert.equal(await location.choose(undefined), undefined);
 });
 
@@ -149,4 +164,13 @@ test('a point that the bucket has locked keeps all that it needs, and older ones
   assert.deepEqual([deletedPoints, deleted.length, locked.length], [4, 1, 1]);
   assert.equal(await location.ranges(), '40-60 90-100 110-120');
   assert.equal(await location.problems(), '');
+});
+
+test('the parts of an unfinished point are pruned once they are abandoned', async () => {
+  const [location, part] = [await Location.create(), 'points-19700101T00/125000-1.data'];
+  await location.put(part, [new Uint8Array(1)]);
+  await location.prune(1);
+  assert.ok(location.files.has(part));
+  await prune(location.archive, { keep: 1, isDryRun: false, nowMs: 3_600_000 });
+  assert.ok(!location.files.has(part));
 });
