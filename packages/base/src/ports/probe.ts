@@ -233,6 +233,8 @@ export const PLANTED_BUGS = [
   'build-writes-stale-row',
   'row-outlives-field',
   'rows-overflow-append',
+  'point-names-before-snapshot',
+  'point-cursor-after-snapshot',
 ] as const;
 
 export type PlantedBug = (typeof PLANTED_BUGS)[number];
