@@ -112,9 +112,16 @@ test('a flush in a transaction keeps the index, which then has only the later do
   await assertRows(ring);
 });
 
-test('searches keep their promises under faults, moves and changes of the layout', async () => {
-  const plan = { seed: 2, operations: 800, pace: 'dense', faults: 6, hasSearch: true, hasEpisodes: false } as const;
-  const { violations, reached } = await new ClusterRun({ ...plan, changesLayout: true, hasCollections: false }).run();
-  assert.deepEqual(violations, []);
-  assert.ok((reached.get('judged: searches') ?? 0) > 20);
-});
+for (const seed of [1, 2]) {
+  test(`searches keep their promises under faults, moves, flushes and changes of the layout: seed ${seed}`, async () => {
+    const plan = { seed, operations: 800, pace: 'dense', faults: 6, hasSearch: true, hasEpisodes: false } as const;
+    const { violations, reached } = await new ClusterRun({
+      ...plan,
+      hasFlushes: seed === 1,
+      changesLayout: true,
+      hasCollections: false,
+    }).run();
+    assert.deepEqual(violations, []);
+    assert.ok((reached.get('judged: searches') ?? 0) > 20);
+  });
+}
