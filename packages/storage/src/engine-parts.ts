@@ -143,7 +143,7 @@ export function openEngineParts(ports: EnginePorts, options: EngineOptions, hook
     keyFilterLoader: new KeyFilterLoader(context, compactor, lookup),
     summaries,
     keyIndex,
-    termIndex: new TermIndex(keyIndex, memtables, probe.planted('terms-miss-overwrite')),
+    termIndex: new TermIndex(keyIndex, memtables, options.memoryBytes, probe.planted('terms-miss-overwrite')),
     reserve: new DiskReserve(ports.disk, options, () => dataBytesOf(parts)),
     state,
     counts,

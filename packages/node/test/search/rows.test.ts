@@ -92,3 +92,17 @@ test('a salvage builds the index again', async () => {
   assert.equal((await world.find('words')).length, 10);
   assert.ok(world.node.engine.publishedRecords > 1024);
 });
+
+test('the lists of a memtable stay within their memory, and searches still find every row', async () => {
+  const memoryBytes = 16 * 1024 * 1024;
+  const engine = { ...TEST_NODE_OPTIONS.engine, memoryBytes, memtableBytes: 2 * 1024 * 1024, logBytes: memoryBytes };
+  const world = await worldWith(0, { ...TEST_NODE_OPTIONS, engine });
+  const wordsOf = (n: number, length: number): string => Array.from({ length }, (_, at) => `w${n}x${at}`).join(' ');
+  world.put('d-large', { tag: 'large', n: 0, text: wordsOf(1000, 10_000) });
+  for (let n = 0; n < 300; n += 1) world.put(`d${n}`, { tag: 'small', n, text: wordsOf(n, 200) });
+  await world.pass(1000);
+  for (const [word, key] of Object.entries({ w0x0: 'd0', w299x199: 'd299', w1000x9999: 'd-large' }))
+    assert.deepEqual(await world.find(word), [key]);
+  const { sizeBytes } = world.node.engine.parts.termIndex;
+  assert.ok(sizeBytes > memoryBytes / 8 && sizeBytes < memoryBytes / 6, `${sizeBytes} bytes`);
+});

@@ -12,6 +12,9 @@ import { MAX_COUNTED_TERMS, Postings, TERM_COST, type TermRange, type TermSegmen
 /** A segment is built in one step, which ends at this many entries, or at this size of its postings. */
 const STEP = { entries: 1024, bytes: 1024 * 1024 };
 
+/** A larger row is listed without its terms, because sorting them would block a turn. */
+const MAX_ROW_BYTES: number = 64 * 1024;
+
 /** An estimate of the memory that a term takes apart from its characters. */
 const TERM_BYTES = 48;
 
@@ -26,6 +29,7 @@ interface Digest {
 export class MemtableTerms {
   sizeBytes = 0;
   readonly #memtable: Memtable;
+  readonly #hasRoom: () => boolean;
   readonly #digests: Digest[] = [];
   #queue: number[] = [];
   /** The entries that have ever been queued, and those of them that have been digested. */
@@ -33,8 +37,10 @@ export class MemtableTerms {
   #digestedCount = 0;
   #queueStart = 0;
 
-  constructor(memtable: Memtable, bucket: number) {
+  /** While `hasRoom` returns false, rows are listed without their terms. */
+  constructor(memtable: Memtable, bucket: number, hasRoom: () => boolean) {
     this.#memtable = memtable;
+    this.#hasRoom = hasRoom;
     for (let part = 0; part < INDEX_KEY_RANGES_PER_BUCKET; part += 1) {
       const keys = memtable.orderedKeys.get(bucket, part);
       for (let at = 0; keys !== undefined && at < keys.count; at += 1) this.note(keys.addedAt(at));
@@ -64,10 +70,11 @@ export class MemtableTerms {
   #digestSome(): void {
     const postings = new Postings();
     const refs: number[] = [];
+    const maxRowBytes = this.#hasRoom() ? MAX_ROW_BYTES : 0;
     const isFull = (): boolean => refs.length >= STEP.entries || postings.sizeBytes >= STEP.bytes;
     const add = (ref: number): void => {
       refs.push(ref);
-      this.#post(postings, this.#memtable.newestOf(ref));
+      this.#post(postings, this.#memtable.newestOf(ref), maxRowBytes);
     };
     for (; this.#queueStart < this.#queue.length && !isFull(); this.#queueStart += 1, this.#digestedCount += 1)
       add(this.#queue[this.#queueStart] as number);
@@ -90,13 +97,14 @@ export class MemtableTerms {
     this.sizeBytes += sizeBytes;
   }
 
-  #post(postings: Postings, ref: number): void {
+  #post(postings: Postings, ref: number, maxRowBytes: number): void {
     if (ref === 0) return;
     const memtable = this.#memtable;
     const [bytes, recordStart] = [memtable.bytesOf(ref), memtable.recordAt(ref)];
     const recordEnd = recordStart + memtable.recordBytes(ref);
     const keyStart = memtable.keyAt(ref);
-    postings.add({ keyBytes: bytes, keyStart, keyEnd: recordStart, recordBytes: bytes, recordStart, recordEnd });
+    const entry = { keyBytes: bytes, keyStart, keyEnd: recordStart, recordBytes: bytes, recordStart, recordEnd };
+    postings.add(entry, recordEnd - recordStart <= maxRowBytes);
   }
 }
 

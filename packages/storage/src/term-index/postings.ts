@@ -1,7 +1,7 @@
 /** Collects the addresses of rows by index and term, for a term file or a memtable's lists. */
 import { CodecError } from '@torc/base/errors';
 import { winningSiblingIsTombstone, winningSiblingValueOffset } from '@torc/base/record/encoded-record';
-import { forEachTermOfRow, UNSTORABLE_ROWS } from '@torc/base/row-terms';
+import { forEachTermOfRow, isPendingRow, UNSTORABLE_ROWS } from '@torc/base/row-terms';
 import type { EagerSteps } from '@torc/base/eager';
 import type { Cursor } from '../cursor.ts';
 import { addressOfRow, indexPrefixOfRow, ROW_NAME_AT } from './row-key.ts';
@@ -41,8 +41,11 @@ export class Postings {
   /** By the prefix of the index, and by term. Most numbers occur once, so a single address has no array. */
   readonly #indexes = new Map<string, Map<string, number | number[]>>();
 
-  /** Ignores tombstones and build records. A list is in the order in which its rows were added. */
-  add({ keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd }: StoredEntry): void {
+  /**
+   * Ignores tombstones and build records. A list is in the order in which its rows were added. Without its terms, a row
+   * is proposed to every query.
+   */
+  add({ keyBytes, keyStart, keyEnd, recordBytes, recordStart, recordEnd }: StoredEntry, hasTerms = true): void {
     if (keyEnd - keyStart < ROW_NAME_AT || winningSiblingIsTombstone(recordBytes, recordStart)) return;
     const lists = this.#indexes.getOrInsertComputed(indexPrefixOfRow(keyBytes, keyStart), () => new Map());
     const address = addressOfRow(keyBytes, keyStart);
@@ -53,8 +56,10 @@ export class Postings {
       else lists.set(term, list === undefined ? address : [list, address]);
       this.sizeBytes += typeof list === 'object' ? ADDRESS_BYTES : TERM_BYTES + term.length;
     };
+    const start = winningSiblingValueOffset(recordBytes, recordStart);
+    if (!hasTerms && !isPendingRow(start, recordEnd)) return post(UNSTORABLE_ROWS);
     try {
-      forEachTermOfRow(recordBytes, winningSiblingValueOffset(recordBytes, recordStart), recordEnd, post);
+      forEachTermOfRow(recordBytes, start, recordEnd, post);
     } catch (error) {
       if (!(error instanceof CodecError)) throw error;
       // Every query then meets the malformed row, and reports it.

@@ -48,6 +48,9 @@ export interface OpenTermLists {
   close(): void;
 }
 
+/** The share of the memory budget that the terms of the memtables' rows may take. */
+const LISTS_MEMORY_SHARE = 1 / 8;
+
 export class TermIndex {
   listener: BuildRecordListener | undefined;
   /** Called when `sizeBytes` may have grown. */
@@ -56,10 +59,12 @@ export class TermIndex {
   readonly #memtables: MemtableSet;
   /** By memtable and bucket. */
   readonly #lists = new Map<Memtable, Map<number, MemtableTerms>>();
+  readonly #maxBytes: number;
   readonly #missesOverwrites: boolean;
 
   /** `missesOverwrites` enables a planted bug. */
-  constructor(files: KeyIndex, memtables: MemtableSet, missesOverwrites: boolean) {
+  constructor(files: KeyIndex, memtables: MemtableSet, memoryBytes: number, missesOverwrites: boolean) {
+    this.#maxBytes = memoryBytes * LISTS_MEMORY_SHARE;
     this.#files = files;
     this.#memtables = memtables;
     this.#missesOverwrites = missesOverwrites;
@@ -110,7 +115,7 @@ export class TermIndex {
     const listsOf = (memtable: Memtable): MemtableTerms =>
       this.#lists
         .getOrInsertComputed(memtable, () => new Map())
-        .getOrInsertComputed(bucket, () => new MemtableTerms(memtable, bucket));
+        .getOrInsertComputed(bucket, () => new MemtableTerms(memtable, bucket, () => this.sizeBytes < this.#maxBytes));
     const onDigested = (): void => {
       this.prune();
       this.onGrown();
