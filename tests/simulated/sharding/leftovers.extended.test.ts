@@ -16,6 +16,7 @@ import {
   collectionPageBucketOf,
   feedBucketOf,
   flushMarkBucketOf,
+  rowBucketOf,
   transactionBucketOf,
 } from '@torc/storage/key';
 import { STATE_MAY_HAVE_OLD_SHARDING_LAYOUT_KEYS } from '@torc/storage/state-variable-ids';
@@ -95,7 +96,9 @@ test("a follower's catch-up stops copying a database once unsharding has moved i
   const bucketsOf = (dbs: number[]) =>
     [
       dbs,
-      ...[collectionPageBucketOf, transactionBucketOf, flushMarkBucketOf, feedBucketOf].map((of) => dbs.map(of)),
+      ...[collectionPageBucketOf, rowBucketOf, transactionBucketOf, flushMarkBucketOf, feedBucketOf].map((of) =>
+        dbs.map(of),
+      ),
     ].flat();
   assert.deepEqual(await covered(), bucketsOf([0, DB]));
   await changeLayout(world, 'unsharded');

@@ -299,6 +299,7 @@ export const BACKGROUND_COMMANDS: readonly string[] = names(`
   bgsave cluster|countkeysinslot cluster|getkeysinslot info save swapdb torc.backup|close torc.backup|digests
   torc.backup|done torc.backup|entries torc.backup|mark torc.backup|open torc.backup|plan torc.backup|restore
   torc.backup|keep torc.backup|share torc.backup|snapshot torc.compact torc.recover torc.repair torc.scan torc.verify
+  torc.backup|changes torc.backup|point torc.backup|stamps
   torc.range torc.feed|cursor torc.feed|info torc.feed|read torc.feed|start torc.feed|stop
   torc.export|close torc.export|keep torc.export|open torc.export|plan torc.export|read torc.export|share
   torc.export|snapshot
