@@ -1,5 +1,4 @@
 /** Loads the data of one case into one server, and times the case's requests there. */
-import { setTimeout as sleep } from 'node:timers/promises';
 import { encodeCommandAsResp, RawRespClient } from '@torc/testkit/clients/raw-client';
 import { ErrorReply, replyToText } from '@torc/testkit/clients/reply-reader';
 import type { Cluster } from '../contenders/contender.ts';
@@ -15,9 +14,6 @@ const MAX_PREPARED_ELEMENTS = 300_000;
 const LOAD_PIPELINE = 16;
 /** The case of MOVE leaves its keys in database 1. */
 const FIRST_OWN_DATABASE = 2;
-
-/** A server counts as idle if it uses less CPU time than this in one period. Some work may never end. */
-const IDLE = { periodMs: 200, cpuMs: 25, maxPeriods: 300 };
 
 export interface Workload extends Case {
   readonly suite: Suite;
@@ -40,7 +36,7 @@ export class CaseLoad {
     this.#workload = workload;
   }
 
-  /** Replaces all data of the server, and waits until it has freed the previous case's. */
+  /** Replaces all data of the server. */
   async fill(): Promise<void> {
     const { size, suite } = this.#workload;
     await this.#send('FLUSHALL', 0, 1, 1);
@@ -51,7 +47,6 @@ export class CaseLoad {
       const reply = await client.command(...expand(template, size, 0).flat());
       if (!(reply instanceof ErrorReply)) this.#captured.set(word, reply as Uint8Array);
     }
-    await this.#waitUntilIdle();
   }
 
   /** Times about as many requests as took `seconds` in the previous measurement. */
@@ -81,15 +76,6 @@ export class CaseLoad {
 
   resetDiskReads(): void {
     this.#timed = { requests: 0, diskReads: 0 };
-  }
-
-  async #waitUntilIdle(): Promise<void> {
-    for (let period = 0; period < IDLE.maxPeriods; period += 1) {
-      const { cpuUs } = await measureWithCpuTime(this.#cluster, () =>
-        sleep(IDLE.periodMs, { operations: 1, opsPerSec: 0 }),
-      );
-      if (cpuUs < 1000 * IDLE.cpuMs) return;
-    }
   }
 
   /** Only Torc reports them. */
