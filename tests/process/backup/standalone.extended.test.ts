@@ -209,7 +209,7 @@ describe('torc backup on a standalone node', { timeout: 600_000 }, () => {
     using client = await RawRespClient.connect(target);
     const valid = '00000001016b76';
     const cases = [
-      ['0a', /unknown kind/],
+      ['0d', /unknown kind/],
       ['000000ff01', /unexpected end/],
       ['006300000000', /unexpected end/],
       ['0063000000', /no database 99/],
