@@ -20,7 +20,7 @@ import type { Memtable } from './memtable/memtable.ts';
 /** A smaller value costs less to log than to look for. */
 export const MIN_COPIED_BYTES: number = 16 * 1024;
 
-/** Returns the copy for the memtable entry `ref`. It may have overwritten `source`, which had `sourceStamp`. */
+/** Encodes the entry `ref` as a copy of `source`. `sourceStamp` is passed because `ref` may have overwritten it. */
 export function encodeCopy(memtable: Memtable, ref: number, source: number, sourceStamp: number): Uint8Array {
   const valueBytes = soleValueBytes(memtable, ref);
   assert(valueBytes >= 0 && valueBytes === soleValueBytes(memtable, source), 'a copy has the value of its source');
@@ -35,7 +35,10 @@ export function encodeCopy(memtable: Memtable, ref: number, source: number, sour
   return copy;
 }
 
-/** Returns the newest entry of `key` if it can be a source, and if its value ends at `valueEnd` of `bytes`. Else 0. */
+/**
+ * Returns the entry of `key` that holds the value ending at `bytes[valueEnd]`. Returns 0 if the value is not in this
+ * memtable, is too small for a copy entry, or has siblings.
+ */
 export function findSource(memtable: Memtable, key: EngineKey, bytes: Uint8Array, valueEnd: number): number {
   const ref = memtable.find(key);
   if (ref === 0 || memtable.bytesOf(ref) !== bytes || endOf(memtable, ref) !== valueEnd) return 0;

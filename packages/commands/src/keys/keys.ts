@@ -158,11 +158,10 @@ function* countByScan(call: Call): EagerSteps<ReplyRenderer> {
 }
 
 /**
- * RANDOMKEY starts at a random hash position and then skips a random number of keys, which evens out the gaps between
- * their positions. Keys that share a hash tag have the same position, so more are skipped if the first may have one.
+ * RANDOMKEY starts at a random hash position and then skips a random number of keys, up to this limit. Keys that share
+ * a hash tag have the same position, so without skipping only the first of them could ever be returned.
  */
-const MAX_PASSED = { plain: 4, tagged: 16 };
-const OPEN_BRACE = 0x7b;
+const MAX_PASSED = 16;
 
 const randomkey: CommandTableRow = {
   name: 'randomkey',
@@ -192,21 +191,17 @@ const randomkey: CommandTableRow = {
 class RandomPick {
   readonly from: number;
   key: Uint8Array | undefined;
-  readonly #fraction: number;
-  #passing = 0;
+  #passing: number;
 
   constructor({ server }: Call) {
     this.from = Math.floor(server.random() * (MAX_RING_POSITION + 1));
-    this.#fraction = server.random();
+    this.#passing = Math.floor(server.random() * MAX_PASSED);
   }
 
   /** Returns true if the search can stop. */
   readonly visit: KeyFilter = (bytes, start, end) => {
-    if (this.key === undefined) {
-      // The first key is kept in case the walk ends before the chosen one.
-      this.key = copyToSlab(bytes, start, end);
-      this.#passing = Math.floor(this.#fraction * MAX_PASSED[this.key.includes(OPEN_BRACE) ? 'tagged' : 'plain']);
-    } else if (this.#passing === 0) this.key = copyToSlab(bytes, start, end);
+    // The first key is kept in case the walk ends before the chosen one.
+    if (this.#passing === 0 || this.key === undefined) this.key = copyToSlab(bytes, start, end);
     this.#passing -= 1;
     return this.#passing < 0;
   };

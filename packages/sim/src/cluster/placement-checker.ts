@@ -34,7 +34,7 @@ import { outgoingReplicaOf } from '@torc/cluster/topology/replica-edits';
 import { needsUnanimousVote, memberOf, type PartitionPlacement, type Topology } from '@torc/cluster/topology/topology';
 import { forEachRecordSync } from '@torc/ring/replication/replica-store/record-scan';
 import { Partitions } from '@torc/ring/replication/partitions';
-import { databaseOfBucket, readBucketFromKeyPrefix } from '@torc/storage/key';
+import { readBucketFromKeyPrefix } from '@torc/storage/key';
 import type { RingMember } from '@torc/control/member';
 import type { DbAndKey } from './buckets.ts';
 import type { SimMember } from './sim-member.ts';
@@ -185,8 +185,7 @@ export class PlacementChecker {
     let records = 0;
     try {
       forEachRecordSync(running.node.engine, this.#partitions.rangesOf(partition), (at) => {
-        const db = databaseOfBucket(readBucketFromKeyPrefix(at.keyBytes, at.keyStart));
-        const hasChanged = this.#changedDatabases.has(db);
+        const hasChanged = this.#changedDatabases.has(readBucketFromKeyPrefix(at.keyBytes, at.keyStart));
         if (!hasChanged || !isSoleTombstone(at.recordBytes, at.recordStart)) records += 1;
       });
     } catch (error) {

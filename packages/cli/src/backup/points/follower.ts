@@ -32,7 +32,10 @@ import { type PointTimes, readPoint, writePoint } from './point-file.ts';
 
 /** A point that is later than three intervals, and than this, ends a gap. */
 const MIN_GAP_MS = 15_000;
-/** A backup is due after this many points, or when they are as large as the last backup and at least `minBytes`. */
+/**
+ * The follower takes another backup after this many points, after `ageMs`, or when the points since the last backup
+ * exceed both its size and `minBytes`.
+ */
 const BACKUP_AFTER = { points: 4320, minBytes: 32 * 1024 * 1024, ageMs: 86_400_000 };
 const MAX_PRUNE_INTERVAL_MS = 3_600_000;
 const MAX_BACKUP_RETRY_MS = 300_000;
@@ -51,7 +54,7 @@ export interface FollowOptions {
   readonly warn: (line: string) => void;
 }
 
-/** The points that follow each other without a full comparison. */
+/** A chain of recovery points, each of which has the changes since the one before it. */
 interface Branch {
   /** The time of its newest point. */
   pointMs: number;

@@ -108,7 +108,7 @@ async function* merge(readers: readonly EntryReader[], keepsMarks: boolean): Ent
   yield chunk.take();
 }
 
-/** The queue ends with the lowest key, and among equal keys with the newest stream. */
+/** Inserts a stream so that `queue.pop()` returns the one with the lowest key, and of those the newest. */
 function enqueue(queue: Stream[], stream: Stream): void {
   const key = stream.cursor.current;
   if (key === undefined) return;

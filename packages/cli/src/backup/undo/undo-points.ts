@@ -10,7 +10,7 @@ import { timeText } from '../times.ts';
 import type { UndoWindow } from './verdict.ts';
 
 const POLL_MS = 1000;
-/** Longer than the follower's longest interval. */
+/** How long an undo waits for a recovery point after its window. It exceeds the longest interval between points. */
 const MAX_WAIT_MS = 70_000;
 
 export interface UndoPoints {
