@@ -91,7 +91,7 @@ function layoutPartsOf(
   { disk, node, parts }: OpenedMember,
   { ring, peers, changes, leaders, router }: Pick<RingParts, 'ring' | 'peers' | 'changes' | 'leaders' | 'router'>,
 ): Pick<RingMember, 'databases' | 'layouts' | 'relocation'> {
-  const { collector, engine } = parts;
+  const { engine } = parts;
   const { clock, probe } = parts.ports;
   const isPending = (db: number): boolean => isShardingRequested(ring.topology, db);
   const relocation = new CollectionPageRelocator({ node, parts, leaders, isPending });
@@ -101,6 +101,7 @@ function layoutPartsOf(
       : relocation.advance(db);
   const participant = new ShardingLayoutSwitchParticipant({
     clock,
+    engine,
     probe,
     ring,
     peers,
@@ -108,7 +109,7 @@ function layoutPartsOf(
     router,
     shardingObstacle,
   });
-  const databases = new DatabaseSurvey({ clock, disk, engine, collector, ring, peers, leaders });
+  const databases = new DatabaseSurvey({ clock, disk, engine, ring, peers, leaders });
   const layouts = new ShardingLayoutChangeDriver({ clock, probe, ring, peers, changes, databases, participant });
   return { databases, layouts, relocation };
 }

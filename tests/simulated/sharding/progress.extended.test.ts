@@ -190,6 +190,19 @@ test('empty databases change their layout without errors and without moves', asy
   assert.deepEqual([...new Set(results.map(({ outcome }) => outcome))], ['applied']);
 });
 
+test('a database that has only tombstones takes them to its new replicas', async () => {
+  const ring = await startRing(2, { nodes: 5 });
+  const { world } = ring;
+  const ask = ring.pipeline('n1');
+  const keys = Array.from({ length: 20 }, (_, n) => `k${n}`);
+  await ask('SELECT 1', ...keys.map((key) => `SET ${key} v`), ...keys.map((key) => `DEL ${key}`));
+  await world.pass(100);
+  let wasStaged = false;
+  ring.node('n2').ring.onChange((topology) => (wasStaged ||= hasShardingLayoutStagingClass(topology)));
+  await world.settle(databasesAt(ring, 'n1').setLayout([1], 'sharded'));
+  assert.deepEqual([wasStaged, failedAttempts(ring), shardingLayoutOf(world.topology, 1)], [true, 0, 'sharded']);
+});
+
 test('a database that gets its first keys just before the pause is moved like any other', async () => {
   const ring = await startRing(20, { nodes: 5 });
   const { world } = ring;

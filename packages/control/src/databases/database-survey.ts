@@ -1,9 +1,7 @@
 /** Collects from all members what they store in each database, and answers their requests for the same. */
 import type { Disk } from '@torc/base/ports/disk';
-import { collectionPageBucketOf, keyRangeOfBucket } from '@torc/storage/key';
 import { STATE_STORE_ID } from '@torc/storage/state-variable-ids';
 import type { DatabaseStatsReply } from '@torc/wire/peer/database-messages';
-import type { PageGarbageCollector } from '@torc/node/collector/collector';
 import { freeDiskBytesOf } from '@torc/node/free-bytes';
 import { type ReplyBody, refusalReply } from '@torc/ring/peers/peer-request';
 import type { ReplicationHost } from '@torc/ring/replication/replication-host';
@@ -13,7 +11,6 @@ import { storedDatabaseSizes } from './stored-databases.ts';
 const TIMEOUT_MS = 1000;
 
 export interface DatabaseSurveyDeps extends PickNodeDependencies<'clock' | 'engine' | 'peers' | 'ring'> {
-  readonly collector: Pick<PageGarbageCollector, 'isIdle' | 'sweepSoon'>;
   readonly disk: Pick<Disk, 'freeBytes'>;
   readonly leaders: Pick<ReplicationHost, 'hasStagedCopy' | 'hintCount' | 'partitions' | 'trusted'>;
 }
@@ -55,14 +52,11 @@ export class DatabaseSurvey {
   }
 
   #answer(): ReplyBody {
-    const { collector, engine, leaders } = this.#deps;
+    const { engine, leaders } = this.#deps;
     if (leaders.trusted === undefined)
       return refusalReply('rebuilding', 'this node has not verified its data with its peers yet');
     const { epoch, databases } = leaders.partitions;
     const stored = storedDatabaseSizes(engine, databases);
-    // A layout change waits for these pages to be freed, and the collector may have forgotten their ids.
-    const emptied = stored.filter(({ keys, pages }) => keys === 0 && pages > 0);
-    if (collector.isIdle) collector.sweepSoon(emptied.map(({ db }) => keyRangeOfBucket(collectionPageBucketOf(db))));
     const { hintCount: hints, hasStagedCopy } = leaders;
     return { kind: 'databases', epoch, hints, hasStagedCopy, storeId: engine.state(STATE_STORE_ID), stored };
   }

@@ -1,11 +1,16 @@
-/** Measures what one node stores in each database. It reads nothing from disk. */
+/** Measures what one node stores in each database. */
+import { DamageError } from '@torc/base/errors';
+import { RangeScan } from '@torc/ring/replication/replica-store/record-scan';
 import { estimateRangeBytes, estimateSmallRangeBytes } from '@torc/storage/compaction/range-size';
 import type { Engine } from '@torc/storage/engine';
 import { bucketsOfDatabase, dataBucketsOf, keyRangeOfBucket } from '@torc/storage/key';
 import { type BucketSize, estimateBucketSizes } from '@torc/storage/memtable/bucket-sizes';
 import type { NodeDatabaseStats } from '@torc/wire/peer/database-messages';
 
-/** A database's size is that of its part of the tables, plus the uncompressed writes that are not in a table yet. */
+/**
+ * A database's size is that of its part of the tables, plus the uncompressed writes that are not in a table yet. This
+ * reads nothing from disk.
+ */
 export function storedDatabaseSizes(engine: Engine, databases: readonly number[]): NodeDatabaseStats[] {
   const { active, frozen } = engine.parts.memtables;
   const memtables = [active, ...frozen].map(({ memtable }) => estimateBucketSizes(memtable));
@@ -20,6 +25,18 @@ export function storedDatabaseSizes(engine: Engine, databases: readonly number[]
         : sumOf(dataBucketsOf(db), (bucket) => bucketBytes(engine, bucket, memtables));
     return { db, keys, pages: records - keys, bytes };
   });
+}
+
+/** Whether the node may have a record of the database. Tombstones count, and finding one may block on the disk. */
+export function storesAnyRecordOf(engine: Engine, db: number): boolean {
+  try {
+    return bucketsOfDatabase(db)
+      .map(keyRangeOfBucket)
+      .some((range) => new RangeScan(engine, [range], true).begin(range));
+  } catch (error) {
+    if (error instanceof DamageError) return true;
+    throw error;
+  }
 }
 
 export function tableBytesOfDatabase(engine: Engine, db: number): number {

@@ -29,7 +29,7 @@ import { runInBackground } from '@torc/storage/background-errors';
 import type { TopologyChange, TopologyChangeProposer } from '@torc/ring/membership/topology-change-proposer';
 import type { PickNodeDependencies } from '@torc/ring/shared-parts';
 import type { DatabaseSurvey } from '../databases/database-survey.ts';
-import type { ShardingLayoutSwitchParticipant } from './switch-participant.ts';
+import { HAS_RECORDS, type ShardingLayoutSwitchParticipant } from './switch-participant.ts';
 
 const POLL_MS = 100;
 const PROPOSE_MS = 5000;
@@ -39,10 +39,7 @@ const CHECK_MS = { status: 1000, driver: 4000 };
 
 const STEPS = ['drain', 'freeze', 'confirm'] as const;
 
-/**
- * A member may receive the copy of a hint after it has drained. The tombstones that make such a copy harmless do not
- * follow an empty database to its new replicas, so the members drain again.
- */
+/** A member may receive the copy of a hint after it has drained, so the members drain again. */
 const STEPS_IF_EMPTY = ['drain', ...STEPS] as const;
 
 const INTERRUPTED = 'the topology changed meanwhile: see torc topology';
@@ -111,11 +108,12 @@ export class ShardingLayoutChangeDriver {
     if (clock.monotonicMs() < this.#nextAttemptMs) return;
     const { epoch, topology } = ring;
     const direct = switchOfEmptyDatabase(topology);
-    const skipsStaging = direct !== undefined && (await this.#contentsOf(step.db)) === undefined;
-    const change = skipsStaging ? direct : step;
-    const askedMs = clock.monotonicMs();
-    if ((await this.check(change, CHECK_MS.driver)) !== undefined) return;
-    if (step.kind === 'switch' || skipsStaging) return this.#attempt(change, clock.monotonicMs() - askedMs);
+    if (direct !== undefined && (await this.#contentsOf(step.db)) === undefined) {
+      const obstacle = await this.#attemptIfReady(direct);
+      if (obstacle?.endsWith(HAS_RECORDS) !== true) return;
+    }
+    if (step.kind === 'switch') return void (await this.#attemptIfReady(step));
+    if ((await this.check(step, CHECK_MS.driver)) !== undefined) return;
     await this.#propose((now) => (now.epoch === epoch ? withShardingLayoutStagingClass(now, step.db) : undefined));
   }
 
@@ -127,6 +125,15 @@ export class ShardingLayoutChangeDriver {
     const isOld = ageMs >= abandonedAfterMs(timeoutMs);
     if (changes.isLeading || (isOld && ring.topology.voters.includes(ring.actor)))
       await this.#abort(attempt, ABANDONED, ageMs);
+  }
+
+  /** Resolves to the obstacle if the check fails, and otherwise to `undefined` once the attempt has ended. */
+  async #attemptIfReady(change: ShardingLayoutSwitch): Promise<string | undefined> {
+    const { clock } = this.#deps;
+    const askedMs = clock.monotonicMs();
+    const obstacle = await this.check(change, CHECK_MS.driver);
+    if (obstacle === undefined) await this.#attempt(change, clock.monotonicMs() - askedMs);
+    return obstacle;
   }
 
   async #attempt(change: ShardingLayoutSwitch, roundTripMs: number): Promise<void> {

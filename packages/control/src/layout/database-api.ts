@@ -27,7 +27,7 @@ import { unfinishedShardingLayoutChanges, type MemberDiskSpace, requireDiskSpace
 const IN_PLACE_MS = 3000;
 /** How long it waits for empty databases, which change one after the other. The command line waits for 30 s. */
 const EMPTY_MS = 20_000;
-/** How long it waits for members to start, and to free the pages of an emptied database. */
+/** How long it waits for members to start. */
 const READY_MS = 5000;
 const SURVEY_INTERVAL_MS = 50;
 const POLL_MS = 20;
@@ -129,7 +129,7 @@ export class DatabaseApi {
     });
   }
 
-  /** Whether no member reports a key. If so, it waits for missing reports, and for the last pages to be freed. */
+  /** Whether no member reports a key. If so, it waits for missing reports. */
   async #areEmpty(databases: readonly number[]): Promise<boolean> {
     const { peers, ring } = this.#member;
     const deadlineMs = this.#clock.monotonicMs() + READY_MS;
@@ -137,8 +137,7 @@ export class DatabaseApi {
       const reports = [...(await this.#reports()).values()];
       const stored = reports.flatMap((report) => report.stored).filter(({ db }) => databases.includes(db));
       if (stored.some(({ keys }) => keys > 0)) return false;
-      const isReady = reports.length === ring.topology.members.length && stored.every(({ pages }) => pages === 0);
-      if (isReady || databases.length === 0) return true;
+      if (reports.length === ring.topology.members.length || databases.length === 0) return true;
       if (peers.isClosed || this.#clock.monotonicMs() >= deadlineMs) return true;
     }
   }

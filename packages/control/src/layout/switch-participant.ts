@@ -13,18 +13,22 @@ import { ATTEMPT_TIMEOUT_MS, replyMarginMs } from '@torc/cluster/layout/attempt-
 import { maySwitch } from '@torc/cluster/layout/steps';
 import type { Leadership } from '@torc/cluster/leadership';
 import { isUnsharded } from '@torc/cluster/ring/partition-number';
-import type { ShardingLayoutSwitch } from '@torc/cluster/layout/change-state';
+import { placementClassOfDatabase, type ShardingLayoutSwitch } from '@torc/cluster/layout/change-state';
 import type { ShardingLayoutSwitchRequest, ShardingLayoutSwitchReply } from '@torc/wire/peer/database-messages';
 import type { ReplicationHost } from '@torc/ring/replication/replication-host';
 import type { Router } from '@torc/ring/routing/router';
 import type { PickNodeDependencies } from '@torc/ring/shared-parts';
 import { sleep } from '@torc/node/time/sleep';
+import { storesAnyRecordOf } from '../databases/stored-databases.ts';
 
 const POLL_MS = 2;
 const ELECTION_POLL_MS = 20;
 
+/** The obstacle to a switch that skips the staging class. Waiting does not remove it. */
+export const HAS_RECORDS = 'has records that must be copied';
+
 export interface ShardingLayoutSwitchParticipantDeps
-  extends PickNodeDependencies<'clock' | 'peers' | 'probe' | 'ring'> {
+  extends PickNodeDependencies<'clock' | 'engine' | 'peers' | 'probe' | 'ring'> {
   readonly leaders: ReplicationHost;
   readonly router: Pick<Router, 'hasUnresolvedTransactions' | 'isDrained'>;
   /**
@@ -99,7 +103,8 @@ export class ShardingLayoutSwitchParticipant {
       const report = this.#tryStep(request, appends);
       const hasDrained = request.step === 'drain' && report.obstacle === '';
       if (hasDrained && !maySwitch(ring.topology, request)) return this.#flushLinks(deadlineMs);
-      if (report.obstacle === '' || !this.#mayWait(request, deadlineMs)) return report;
+      const isFinal = report.obstacle === '' || report.obstacle === HAS_RECORDS;
+      if (isFinal || !this.#mayWait(request, deadlineMs)) return report;
     }
   }
 
@@ -156,7 +161,7 @@ export class ShardingLayoutSwitchParticipant {
    * must also acknowledge a new append, whose number it remembers for each partition and term.
    */
   #inspect({ maintenance }: Leadership, change: ShardingLayoutSwitch, appends?: Map<string, number>): Report {
-    const { leaders, ring } = this.#deps;
+    const { engine, leaders, ring } = this.#deps;
     const { partitions } = leaders;
     const source = partitions.at(change.db, 0);
     const led: number[] = [];
@@ -179,6 +184,8 @@ export class ShardingLayoutSwitchParticipant {
       isBehind ||= current.length < replicas.length && !this.#skipsConfirmation;
       led.push(partition);
     }
+    const isDirect = change.to !== placementClassOfDatabase(ring.topology, change.db) && !maySwitch(ring.topology, change);
+    if (isDirect && storesAnyRecordOf(engine, change.db)) return reportOf(HAS_RECORDS);
     return isBehind ? reportOf('has followers that are behind') : { ...reportOf(''), led };
   }
 

@@ -9,7 +9,7 @@
  * 2. A partition's replica set changes only after a majority of its replicas has caught up with the previous change.
  * 3. A replica counts towards quorums only once it has a copy of the data.
  * 4. After all faults are healed, every partition is on its home members, and no member has records of a partition that
- *    it does not replicate. A change of an empty database's layout leaves its tombstones for compaction to purge.
+ *    it does not replicate.
  * 5. If a membership change does not overlap with another one, the number of replicas that it copies is at most 1.1
  *    times the planned number. Replicas that move back from temporary stand-in members are not counted.
  * 6. When a partition is split, both halves keep its replicas, and the version number of their replica set exceeds all
@@ -19,7 +19,6 @@
 import { asciiBytes } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { ringPositionOf } from '@torc/base/position';
-import { isSoleTombstone } from '@torc/base/record/encoded-record';
 import type { ReplicaStateForPartitionRecovery } from '@torc/cluster/replication/recovery-plan';
 import {
   leavingMemberOf,
@@ -29,12 +28,10 @@ import {
 import { childPartitionsOf } from '@torc/cluster/ring/doubling';
 import { placementClassIndexOf } from '@torc/cluster/ring/partition-number';
 import { lastShardingLayoutSwitchOf } from '@torc/cluster/layout/change-state';
-import { shardingLayoutOf } from '@torc/cluster/topology/database-layout';
 import { outgoingReplicaOf } from '@torc/cluster/topology/replica-edits';
 import { needsUnanimousVote, memberOf, type PartitionPlacement, type Topology } from '@torc/cluster/topology/topology';
 import { forEachRecordSync } from '@torc/ring/replication/replica-store/record-scan';
 import { Partitions } from '@torc/ring/replication/partitions';
-import { readBucketFromKeyPrefix } from '@torc/storage/key';
 import type { RingMember } from '@torc/control/member';
 import type { DbAndKey } from './buckets.ts';
 import type { SimMember } from './sim-member.ts';
@@ -63,8 +60,6 @@ export class PlacementChecker {
   #newest: Topology;
   /** The time of each partition's last replica change. */
   #movedMs = new Map<number, number>();
-  /** The databases whose layout has changed. */
-  readonly #changedDatabases = new Set<number>();
 
   constructor(first: Topology, world: PlacementCheckerDependencies) {
     this.#world = world;
@@ -85,8 +80,6 @@ export class PlacementChecker {
     const previous = this.#newest;
     this.#newest = topology;
     this.#partitions = new Partitions(topology);
-    for (const { db } of previous.buckets)
-      if (shardingLayoutOf(previous, db) !== shardingLayoutOf(topology, db)) this.#changedDatabases.add(db);
     if (doublings > 0) this.#onSplit(before, doublings, isNext);
     // The switch of a layout may end the term of every leader.
     if (
@@ -184,10 +177,7 @@ export class PlacementChecker {
   #hasAny({ running }: SimMember, partition: number): boolean {
     let records = 0;
     try {
-      forEachRecordSync(running.node.engine, this.#partitions.rangesOf(partition), (at) => {
-        const hasChanged = this.#changedDatabases.has(readBucketFromKeyPrefix(at.keyBytes, at.keyStart));
-        if (!hasChanged || !isSoleTombstone(at.recordBytes, at.recordStart)) records += 1;
-      });
+      forEachRecordSync(running.node.engine, this.#partitions.rangesOf(partition), () => (records += 1));
     } catch (error) {
       // The scan hit a corrupt table block, which may hold only keys of a neighbouring partition. For now, report that
       // the partition still has records. The engine will discard the block, so a later scan gives a definite answer.
