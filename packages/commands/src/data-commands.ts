@@ -26,6 +26,7 @@ import { DEL_COMMANDS } from './keys/del.ts';
 import { EXPIRE_COMMANDS } from './keys/expire.ts';
 import { FLUSH_COMMANDS } from './keys/flush.ts';
 import { KEYS_COMMANDS } from './keys/keys.ts';
+import { randomkey } from './keys/randomkey.ts';
 import { torcFeed } from './feed/feed.ts';
 import { object } from './keys/object.ts';
 import { RENAME_COMMANDS } from './keys/rename.ts';
@@ -98,7 +99,7 @@ export const DATA_COMMANDS: readonly Command[] = [
   ...defineCommandGroup('set', [...SADD_COMMANDS, ...SET_ALGEBRA_COMMANDS, ...SMEMBERS_COMMANDS]),
   ...defineCommandGroup('bitmap', [...BIT_COMMANDS, ...BITFIELD_COMMANDS, bitop]),
   ...defineCommandGroup('generic', [...DEL_COMMANDS, ...EXPIRE_COMMANDS, ...RENAME_COMMANDS, ...TTL_COMMANDS, object]),
-  ...defineCommandGroup('generic', [...FLUSH_COMMANDS, ...KEYS_COMMANDS, ...SORT_COMMANDS, scan, swapdb]),
+  ...defineCommandGroup('generic', [...FLUSH_COMMANDS, ...KEYS_COMMANDS, randomkey, ...SORT_COMMANDS, scan, swapdb]),
   ...defineCommandGroup('generic', [...DUMP_COMMANDS, restore, torcEvictable, torcFeed, torcRange, torcScan]),
   ...defineCommandGroup('list', [...LIST_EDIT_COMMANDS, ...LIST_MOVE_COMMANDS, ...POP_COMMANDS, ...PUSH_COMMANDS]),
   ...defineCommandGroup('list', [...LIST_READ_COMMANDS, ...LIST_SEARCH_COMMANDS]),

@@ -2,7 +2,7 @@
  * The server that `torc start` runs: a node with a real disk, clock and network, plus the RESP server, metrics and
  * logging.
  */
-import { randomBytes, randomInt } from 'node:crypto';
+import { randomBytes } from 'node:crypto';
 import { resolve } from 'node:path';
 import { DiskError } from '@torc/base/errors';
 import { Libraries } from '@torc/commands/scripting/libraries';
@@ -473,6 +473,7 @@ export function toRespServerOptions(
   const throttle = new LogThrottle(() => runtime.ports.clock.monotonicMs());
   const saveThrottle = new LogThrottle(() => runtime.ports.clock.monotonicMs());
   const clientLimit = runtime.clientLimit(maxConnections);
+  const random = runtime.ports.random.fork('commands');
   return {
     ...options,
     certificates,
@@ -488,7 +489,7 @@ export function toRespServerOptions(
     scriptWorkers: new ScriptThreads(),
     files: new DataDirectoryFiles(dataDirectory, options.redisPaths),
     onSaveFailed: (reason) => saveThrottle.emit((untold) => runtime.log.emit('save-failed', { reason, untold })),
-    random: () => randomInt(2 ** 47) / 2 ** 47,
+    random: () => random.fraction(),
     shutdown: runtime.requestShutdown,
     mayReply: runtime.holdsDirectory,
     onClientNamed: options.clusterEnabled === undefined ? clusterModeAdvisor(runtime.log) : undefined,

@@ -58,6 +58,19 @@ async function waitUntilCompared({ nodes }: TorcRing, forked: number): Promise<v
   await waitUntilReplicasCaughtUp(nodes);
 }
 
+/** A member that has just taken part in a new generation checks its disk again, and refuses meanwhile. */
+async function acceptLoss(ring: TorcRing): Promise<void> {
+  await until('the loss is accepted', LIMIT_MS, () =>
+    ring.run('torc recover --accept-loss').then(
+      () => true,
+      (error: unknown) => {
+        assert.match(String(error), /has not determined its recovery status yet/);
+        return false;
+      },
+    ),
+  );
+}
+
 describe('a ring with an outdated disk', { skip: skipUnlessTorc }, () => {
   let ring: TorcRing;
 
@@ -84,7 +97,7 @@ describe('a ring with an outdated disk', { skip: skipUnlessTorc }, () => {
     assert.equal(readFileSync(file, 'utf8'), '{"db":0,"key":"lost","type":"string","value":"acknowledged"}\n');
     await ring.run(`torc import ${file}`);
     await expect(n3, 'strict', 'GET lost', 'acknowledged');
-    await ring.run('torc recover --accept-loss');
+    await acceptLoss(ring);
     assert.equal((await fetchTorcProcessStatus(n1)).ring?.lostWrites, undefined);
   });
 
@@ -108,7 +121,7 @@ describe('a ring with an outdated disk', { skip: skipUnlessTorc }, () => {
     assert.ok((await ring.run('torc status', lostWrites === undefined ? 0 : 1, n3)).text.includes(file));
     await ring.run(`torc import --replace ${join(n1.folder, file)}`);
     await expect(n3, 'strict', 'GET last', 'acknowledged');
-    await ring.run('torc recover --accept-loss');
+    await acceptLoss(ring);
     assert.equal((await fetchTorcProcessStatus(n1)).ring?.uncertainWrites, undefined);
   });
 

@@ -129,6 +129,16 @@ test('FLUSHDB is atomic for other clients, and does not delay other databases', 
   );
 });
 
+test('RANDOMKEY gives each of a few keys the same chance, and never returns a deleted one', async () => {
+  const world = await filled(4);
+  const drawn = await ask(world, ...Array.from({ length: 400 }, () => 'RANDOMKEY'));
+  const counts = ['k0', 'k1', 'k2', 'k3'].map((key) => drawn.filter((one) => one === key).length);
+  assert.ok(Math.min(...counts) > 70, counts.join());
+  const replies = await ask(world, 'RANDOMKEY', 'DEL k0 k1 k2', 'RANDOMKEY', 'RANDOMKEY', 'SELECT 1', 'RANDOMKEY');
+  assert.deepEqual(replies.slice(2, 4), ['k3', 'k3']);
+  assert.doesNotMatch(String(replies[5]), /^k/);
+});
+
 test('KEYS, RANDOMKEY and SCAN in a transaction or script return only keys that the ACL user may read', async () => {
   const world = await filled(20);
   const login = ['ACL SETUSER few on nopass +@all ~k7', 'AUTH few x'];

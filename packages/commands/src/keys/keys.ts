@@ -1,9 +1,7 @@
-/** KEYS, DBSIZE and RANDOMKEY: commands about all keys of a database. */
+/** KEYS and DBSIZE: commands about all keys of a database. */
 import { type EagerSteps, runEagerly, waitFor } from '@torc/base/eager';
 import { Glob } from '@torc/base/glob';
-import { copyToSlab } from '@torc/base/slab';
 import type { NodeLimits } from '@torc/node/limits';
-import type { KeyVisitor } from '@torc/node/store/key-walk';
 import type { RingPositionRange } from '@torc/wire/peer/listing-messages';
 import { ReplyBuffer } from '@torc/wire/resp/reply-buffer';
 import type { KeyFilter } from '../acl/rights.ts';
@@ -12,15 +10,20 @@ import { TorcLimitError } from '../errors.ts';
 import { renderRejectedRequest, type ReplyRenderer } from '../render.ts';
 import { runAtDatabaseLeader } from '../routing/database-requests.ts';
 import { scanConsistencyLevelOf } from '../routing/levels.ts';
-import { isInOnePartition, type KeyCollector, MAX_RING_POSITION } from '../routing/ring-listing.ts';
+import type { KeyCollector } from '../routing/ring-listing.ts';
 import { collectKeysOfPrefix, prefersNameOrder } from './name-pages.ts';
 import { keyFilterForSlotsLedByThisNode } from '../routing/slots-scanned-by-this-node.ts';
 import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 import type { CommandTableRow } from '../table/row.ts';
 import { isHiddenByOwnWrite, keysCreatedByOwnWrites, SCAN_FAILED_ERROR } from './listing-overlay.ts';
 import { positionsMatching } from './pattern-positions.ts';
-import { collectAclReadableKeys, defineEagerCommandHandlers, forEachAclReadableKey } from './walk.ts';
-import { keyListerForCurrentTransaction, aclReadableKeyFilter, defineWholeDatabaseHandlers } from './whole-database.ts';
+import { collectAclReadableKeys, defineEagerCommandHandlers } from './walk.ts';
+import {
+  keyListerForCurrentTransaction,
+  aclReadableKeyFilter,
+  defineWholeDatabaseHandlers,
+  ifAclReadable,
+} from './whole-database.ts';
 
 const keys: CommandTableRow = {
   name: 'keys',
@@ -44,7 +47,7 @@ const keys: CommandTableRow = {
     const matches = new Matches(call);
     yield* keyListerForCurrentTransaction(call).list(
       { ...matches.scope, maxKeys: Infinity },
-      ifVisible(call, matches.add),
+      ifAclReadable(call, matches.add),
     );
     if (matches.error !== undefined) throw new TorcLimitError(matches.error);
     matches.render(call.reply);
@@ -115,11 +118,6 @@ function* listForScript(call: Call, matches: Matches): EagerSteps<ReplyRenderer>
   return matches.render;
 }
 
-function ifVisible(call: Call, visit: KeyFilter): KeyVisitor {
-  const isVisible = aclReadableKeyFilter(call);
-  return ({ bytes, start, end }) => isVisible?.(bytes, start, end) !== false && visit(bytes, start, end);
-}
-
 const dbsize: CommandTableRow = {
   name: 'dbsize',
   flags: ['readonly', 'fast'],
@@ -157,54 +155,4 @@ function* countByScan(call: Call): EagerSteps<ReplyRenderer> {
   return failed ?? ((reply) => reply.integer(count));
 }
 
-/**
- * RANDOMKEY starts at a random hash position and then skips a random number of keys, up to this limit. Keys that share
- * a hash tag have the same position, so without skipping only the first of them could ever be returned.
- */
-const MAX_PASSED = 16;
-
-const randomkey: CommandTableRow = {
-  name: 'randomkey',
-  flags: ['readonly'],
-  tips: ['request_policy:all_shards', 'nondeterministic_output'],
-  since: '1.0.0',
-  summary: 'Returns a random key from the database.',
-  // Keys are not chosen with equal probability, because that would require a full scan.
-  ...defineEagerCommandHandlers(function* (call) {
-    const pick = new RandomPick(call);
-    let failed = yield* forEachAclReadableKey(call, { from: pick.from }, pick.visit);
-    if (pick.key === undefined) failed ??= yield* forEachAclReadableKey(call, {}, pick.visit);
-    // A key that is being renamed can evade the pages of a ring's scan, but not a snapshot.
-    if (pick.key === undefined && call.ringHost !== undefined && isInOnePartition(call.ringHost, call.db, {}))
-      failed ??= yield* collectAclReadableKeys(call, {}, { add: pick.visit, reset: () => (pick.key = undefined) });
-    return failed ?? ((reply) => reply.value(pick.key ?? null));
-  }),
-  ...defineWholeDatabaseHandlers(function* (call): TimeSlicedSteps {
-    const pick = new RandomPick(call);
-    const visit = ifVisible(call, pick.visit);
-    yield* keyListerForCurrentTransaction(call).list({ from: pick.from, maxKeys: Infinity }, visit);
-    if (pick.key === undefined) yield* keyListerForCurrentTransaction(call).list({ from: 0, maxKeys: Infinity }, visit);
-    call.reply.value(pick.key ?? null);
-  }),
-};
-
-class RandomPick {
-  readonly from: number;
-  key: Uint8Array | undefined;
-  #passing: number;
-
-  constructor({ server }: Call) {
-    this.from = Math.floor(server.random() * (MAX_RING_POSITION + 1));
-    this.#passing = Math.floor(server.random() * MAX_PASSED);
-  }
-
-  /** Returns true if the search can stop. */
-  readonly visit: KeyFilter = (bytes, start, end) => {
-    // The first key is kept in case the walk ends before the chosen one.
-    if (this.#passing === 0 || this.key === undefined) this.key = copyToSlab(bytes, start, end);
-    this.#passing -= 1;
-    return this.#passing < 0;
-  };
-}
-
-export const KEYS_COMMANDS: readonly CommandTableRow[] = [keys, dbsize, randomkey];
+export const KEYS_COMMANDS: readonly CommandTableRow[] = [keys, dbsize];

@@ -40,8 +40,13 @@ export const torcRange: CommandTableRow = {
     if (typeof asked === 'string') return renderError(asked);
     const page = isEmptyNameRange(asked.range) ? { keys: [], last: undefined } : yield* readNamePage(call, asked);
     if ('outcome' in page) return renderRejectedRequest(page);
-    const next = page.last === undefined ? null : concatBytes([EXCLUSIVE, page.last]);
-    return (reply) => reply.value([next, [...page.keys]]);
+    const { keys, last } = page;
+    return (reply) => {
+      reply.array(2);
+      reply.value(last === undefined ? null : concatBytes([EXCLUSIVE, last]));
+      reply.array(keys.length);
+      for (const key of keys) reply.bulk(key, 0, key.length);
+    };
   }),
 };
 
@@ -52,7 +57,7 @@ function parse(call: Call): NamePageOptions | string {
   const bounds: { min?: Bound | undefined; max?: Bound | undefined } = {};
   let [isReverse, count, type] = [false, DEFAULT_KEYS_PER_RANGE_PAGE, undefined as NamePageOptions['type']];
   let indexWaitMs = INDEX_WAIT_MS;
-  const seen = new Set<string>();
+  const seen: string[] = [];
   for (let at = 2; at < args.count; at += 1) {
     if (call.isWord(at, 'rev') || call.isWord(at, 'nowait')) {
       if (call.isWord(at, 'rev')) isReverse = true;
@@ -60,8 +65,8 @@ function parse(call: Call): NamePageOptions | string {
       continue;
     }
     const option = (['min', 'max', 'count', 'type'] as const).find((word) => call.isWord(at, word));
-    if (option === undefined || seen.has(option) || (at += 1) === args.count) return SYNTAX_ERROR;
-    seen.add(option);
+    if (option === undefined || seen.includes(option) || (at += 1) === args.count) return SYNTAX_ERROR;
+    seen.push(option);
     if (option === 'count') {
       count = call.integer(at) ?? 0;
       if (count < 1 || count > MAX_KEYS_PER_RANGE_PAGE) return `ERR COUNT must be from 1 to ${MAX_KEYS_PER_RANGE_PAGE}`;

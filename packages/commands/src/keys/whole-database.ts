@@ -2,6 +2,7 @@
  * What KEYS, SCAN, RANDOMKEY, DBSIZE and FLUSHDB share (`docs/internals/databases.md`). Where one node runs all
  * commands of a database, they may be part of a transaction or script, and then work on its write set.
  */
+import type { KeyVisitor } from '@torc/node/store/key-walk';
 import { TransactionKeyLister } from '@torc/node/store/transaction-key-lister';
 import { EngineKey } from '@torc/storage/key';
 import type { KeyFilter } from '../acl/rights.ts';
@@ -60,6 +61,11 @@ export function aclReadableKeyFilter({ db, origin, server, session }: Call): Key
   if (session.isScript) return session.account?.rights.readable(db);
   if (scriptContext === undefined) return session.visibleKeys(db);
   return scriptContext.user === '' ? undefined : server.scripts.callers.decode(scriptContext.user)?.rights.readable(db);
+}
+
+export function ifAclReadable(call: Call, visit: KeyFilter): KeyVisitor {
+  const isVisible = aclReadableKeyFilter(call);
+  return ({ bytes, start, end }) => isVisible?.(bytes, start, end) !== false && visit(bytes, start, end);
 }
 
 /** Aborts a forwarded command if its database has been sharded since it was sent. */

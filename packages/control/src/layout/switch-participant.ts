@@ -184,7 +184,8 @@ export class ShardingLayoutSwitchParticipant {
       isBehind ||= current.length < replicas.length && !this.#skipsConfirmation;
       led.push(partition);
     }
-    const isDirect = change.to !== placementClassOfDatabase(ring.topology, change.db) && !maySwitch(ring.topology, change);
+    const isDirect =
+      change.to !== placementClassOfDatabase(ring.topology, change.db) && !maySwitch(ring.topology, change);
     if (isDirect && storesAnyRecordOf(engine, change.db)) return reportOf(HAS_RECORDS);
     return isBehind ? reportOf('has followers that are behind') : { ...reportOf(''), led };
   }

@@ -6,7 +6,7 @@
 import { BlockCursor } from '../sstable/block-cursor.ts';
 import { BlockReadBuffers, readBlockInto, type TypedBlockHandle } from '../sstable/block-io.ts';
 import { tableName } from '../sstable/names.ts';
-import { dataBlockAt } from '../sstable/table-blocks.ts';
+import { dataBlockFinder } from '../sstable/table-blocks.ts';
 import { Table } from '../sstable/table.ts';
 import { isKeyInRanges } from '../version/version.ts';
 import {
@@ -64,12 +64,10 @@ function* sampleTable(
   const table = Table.open(disk, tableName(number), number, compressor);
   const buffers = new BlockReadBuffers();
   try {
+    const blockAt = dataBlockFinder(table, compressor);
     let last: { readonly block: TypedBlockHandle; readonly bytes: Uint8Array } | undefined;
     for (const offset of offsets) {
-      // Reuse the previous sample's block if it also contains this offset. In a small table many samples fall into the
-      // same block, and finding it again would reread the index each time.
-      const known = last !== undefined && offset < last.block.offset + last.block.storedBytes ? last.block : undefined;
-      const block = known ?? dataBlockAt(table, offset, compressor);
+      const block = blockAt(offset);
       const blockBytes = last?.block.offset === block.offset ? 0 : block.storedBytes;
       if (last?.block.offset !== block.offset) {
         last = { block, bytes: readBlockInto(buffers, table.file, table, block, compressor) };

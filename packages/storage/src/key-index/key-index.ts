@@ -26,7 +26,7 @@ import { nameFileName, nameFilesIn, tableName } from '../sstable/names.ts';
 import type { TableFileId } from '../sstable/table-format.ts';
 import type { TableMeta } from '../sstable/table-meta.ts';
 import { overlapsKeyInterval } from '../version/key-ranges.ts';
-import { type LiveTable, sumTableMeta } from '../version/version.ts';
+import { type LiveTable, type SortedRun, sumTableMeta } from '../version/version.ts';
 import { NameFileHandle } from './name-file-handle.ts';
 import { type NameScope, tableFilterOf } from './name-range.ts';
 import { NameWindows } from './name-window.ts';
@@ -65,12 +65,20 @@ class DatabaseIndex {
   readonly damage = new WeakMap<ManifestTable, DamageError>();
   /** The tables whose last attempt failed for another reason. They wait for the others, and for the retry timer. */
   readonly failures = new WeakMap<ManifestTable, { readonly error: Error; readonly round: number }>();
+  /** The runs whose tables were found to have all their files. Every listing asks for that. */
+  completeFor = new WeakSet<readonly SortedRun[]>();
   readonly covers: (meta: TableMeta) => boolean;
 
   constructor(db: number) {
     const range = keyRangeOfBucket(db);
     this.db = db;
     this.covers = ({ firstKey, lastKey }) => overlapsKeyInterval(range, firstKey, lastKey);
+  }
+
+  remove(table: number): void {
+    this.files.get(table)?.release();
+    this.files.delete(table);
+    this.completeFor = new WeakSet();
   }
 }
 
@@ -140,8 +148,14 @@ export class KeyIndex {
   /** Whether the scope's tables have their files. Throws a `DamageError` if one of them cannot get its file. */
   isComplete(scope: NameScope): boolean {
     const index = this.#databases.get(scope.db);
-    const lacking = index === undefined ? [] : this.#lackingTables(index);
-    if (index === undefined || lacking.length === 0) return index !== undefined;
+    if (index === undefined) return false;
+    const { runs } = this.#context.versionSet.current;
+    if (index.completeFor.has(runs)) return true;
+    const lacking = this.#lackingTables(index);
+    if (lacking.length === 0) {
+      index.completeFor.add(runs);
+      return true;
+    }
     // Marking damage changes a table without waking the background work.
     this.wake();
     const isNeeded = tableFilterOf(scope);
@@ -179,8 +193,7 @@ export class KeyIndex {
     if (index?.files.get(table) !== handle) return;
     this.#context.probe.reached('name-file-replaced');
     // The file stays until the job overwrites it, so that a restart meanwhile still finds the index.
-    index.files.delete(table);
-    handle.release();
+    index.remove(table);
     this.wake();
   }
 
@@ -296,11 +309,9 @@ export class KeyIndex {
   }
 
   /** A table may also have a file that is not open, because it is damaged or its job has failed. */
-  #delete({ db, files }: DatabaseIndex, tables: readonly number[]): void {
-    for (const table of tables) {
-      files.get(table)?.release();
-      files.delete(table);
-    }
+  #delete(index: DatabaseIndex, tables: readonly number[]): void {
+    const { db } = index;
+    for (const table of tables) index.remove(table);
     this.#context.control.remove(tables.map((table) => nameFileName({ table, db })));
   }
 

@@ -66,6 +66,7 @@ export class NameCursor {
   readonly #direction: 1 | -1;
   readonly #ignoresHoles: boolean;
   readonly #files: NameFileHandle[] = [];
+  readonly #tables: TableNameSource[] = [];
   #heap: HeapItem[] = [];
   /** The name at which a window ends the cursor early. */
   #cutAt: Uint8Array | undefined;
@@ -105,14 +106,12 @@ export class NameCursor {
       cursor.#cutAt = window.last;
       range = wanted.isReverse ? { ...wanted, from: window.range.from } : { ...wanted, to: window.range.to };
     }
-    const tables = cursor.#tableSources(range, window);
-    if (tables === undefined) {
+    cursor.#addMemtables(range);
+    if (!cursor.#addTables(range, window)) {
       cursor.close();
       return undefined;
     }
-    const sources = [...cursor.#memtableSources(range), ...tables];
-    cursor.#heap = sources.map((source, age) => ({ source, age, isAtEntry: false }));
-    for (let at = sources.length >>> 1; at >= 0; at -= 1) cursor.#siftDown(at);
+    for (let at = cursor.#heap.length >>> 1; at >= 0; at -= 1) cursor.#siftDown(at);
     return cursor;
   }
 
@@ -156,44 +155,54 @@ export class NameCursor {
   }
 
   close(): void {
-    for (const handle of this.#files.splice(0)) handle.release();
+    for (let handle; (handle = this.#files.pop()) !== undefined;) handle.release();
+    for (let source; (source = this.#tables.pop()) !== undefined;) source.close();
   }
 
-  #memtableSources(range: NameRange): NameSource[] {
+  /** Sources are added newest first. */
+  #add(source: NameSource): void {
+    this.#heap.push({ source, age: this.#heap.length, isAtEntry: false });
+  }
+
+  #addMemtables(range: NameRange): void {
     const { db } = this.#scope;
     const position = this.#position;
-    return this.#snapshot.memtables.flatMap(({ memtable, batch }) => {
+    for (const { memtable, batch } of this.#snapshot.memtables) {
       const { orderedKeys } = memtable;
       const keys = position === undefined ? orderedKeys.byName(db) : orderedKeys.find(db, position);
-      return keys === undefined ? [] : [new MemtableNameSource(memtable, keys, { range, position, batch })];
-    });
+      if (keys !== undefined) this.#add(new MemtableNameSource(memtable, keys, { range, position, batch }));
+    }
   }
 
-  #tableSources(names: NameRange, window: NameWindow | undefined): NameSource[] | undefined {
+  /** Returns false if a name file is missing. */
+  #addTables(names: NameRange, window: NameWindow | undefined): boolean {
     const { db } = this.#scope;
     const { blocks, keyIndex } = this.#parts;
+    const { runs } = this.#snapshot;
+    if (runs.length === 0) return true;
     const isIndexed = this.#position === undefined;
     const range = keyRangeOfNames(db, this.#position ?? NAME_POSITION, names);
     const read = { range, isReverse: names.isReverse, blocks: blocks.keysOnly };
     const isNeeded = tableFilterOf(this.#scope);
-    const sources: NameSource[] = [];
-    for (const { tables } of this.#snapshot.runs) {
+    for (const { tables } of runs) {
       for (const { placed, table } of tables) {
         if (!isNeeded(placed.meta)) continue;
         const handle = isIndexed ? keyIndex.fileOf(db, table.number) : undefined;
         if (isIndexed && handle === undefined) {
           const entries = window?.tables.get(table.number);
-          if (entries === undefined) return undefined;
-          sources.push(new WindowNameSource(entries, names, placed.holes));
+          if (entries === undefined) return false;
+          this.#add(new WindowNameSource(entries, names, placed.holes));
           continue;
         }
         const file = handle?.file ?? table;
         if (!overlapsKeyInterval(range, file.meta.firstKey, file.meta.lastKey)) continue;
         if (handle !== undefined) this.#files.push(handle.retain());
-        sources.push(new TableNameSource(file, read, placed.holes, isIndexed));
+        const source = new TableNameSource(file, read, placed.holes, isIndexed);
+        this.#tables.push(source);
+        this.#add(source);
       }
     }
-    return sources;
+    return true;
   }
 
   #isAtKey({ nameBytes, nameStart, nameEnd }: NameSource): boolean {

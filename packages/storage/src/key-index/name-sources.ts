@@ -115,6 +115,10 @@ export class TableNameSource implements NameSource {
   provide(block: Uint8Array): void {
     this.#cursor?.provide(block);
   }
+
+  close(): void {
+    this.#cursor?.recycle();
+  }
 }
 
 /** Reads the entries that a `NameWindow` has for one table. */

@@ -110,8 +110,8 @@ export class DeletedRanges {
   /** Counts the readers that have added ranges. */
   serial = 0;
   readonly #lists = new Map<string, RangeList>();
-  /** The readers that may still add ranges, each with the offset in `#written` of the first key after its snapshot. */
-  readonly #readers = new Map<DeletedRangeReader, number>();
+  /** The readers that may still add ranges, which are few. */
+  readonly #readers: DeletedRangeReader[] = [];
   readonly #written = new ByteWriter(0);
   #idleWrites = 0;
 
@@ -121,7 +121,8 @@ export class DeletedRanges {
    */
   open(isReverse = false, scope?: NamedKeys): DeletedRangeReader {
     const reader = new DeletedRangeReader(this, isReverse, scope);
-    this.#readers.set(reader, this.#written.end);
+    reader.writtenFrom = this.#written.end;
+    this.#readers.push(reader);
     this.isActive = true;
     return reader;
   }
@@ -130,15 +131,15 @@ export class DeletedRanges {
   onValueWritten(bytes: Uint8Array, start: number, end: number): void {
     if ((this.#idleWrites += 1) === MAX_IDLE_WRITES) this.clear();
     for (const list of this.#lists.values()) list.removeAround(bytes, start, end);
-    if (this.#written.end >= MAX_WRITTEN_BYTES) this.#dropReaders([...this.#readers.keys()]);
-    if (this.#readers.size === 0) return;
+    if (this.#written.end >= MAX_WRITTEN_BYTES) this.#drop();
+    if (this.#readers.length === 0) return;
     this.#written.u32(end - start);
     this.#written.raw(bytes.subarray(start, end));
   }
 
   clear(): void {
     this.#lists.clear();
-    this.#dropReaders([...this.#readers.keys()]);
+    this.#drop();
   }
 
   listOf(order: string): RangeList | undefined {
@@ -147,10 +148,9 @@ export class DeletedRanges {
   }
 
   close(reader: DeletedRangeReader, found: RangeList): void {
-    const since = this.#readers.get(reader);
-    if (since !== undefined && found.ranges.length > 0) {
+    if (found.ranges.length > 0 && this.#readers.includes(reader)) {
       const { bytes, end } = this.#written;
-      for (let at = since; at < end; at += 4 + readU32(bytes, at))
+      for (let at = reader.writtenFrom; at < end; at += 4 + readU32(bytes, at))
         found.removeAround(bytes, at + 4, at + 4 + readU32(bytes, at));
       const list = this.#lists.get(reader.order) ?? new RangeList(found.scope);
       this.#lists.delete(reader.order);
@@ -159,13 +159,17 @@ export class DeletedRanges {
       for (const range of found.ranges) list.add({ ...range, serial: this.serial });
       this.#trim();
     }
-    this.#dropReaders([reader]);
+    this.#drop(reader);
   }
 
-  #dropReaders(readers: readonly DeletedRangeReader[]): void {
-    for (const reader of readers) this.#readers.delete(reader);
-    if (this.#readers.size === 0) this.#written.end = 0;
-    this.isActive = this.#readers.size + this.#lists.size > 0;
+  /** Without a reader, drops all. */
+  #drop(reader?: DeletedRangeReader): void {
+    const readers = this.#readers;
+    if (reader === undefined) readers.length = 0;
+    else if (readers.at(-1) === reader) readers.pop();
+    else if (readers.includes(reader)) readers.splice(readers.indexOf(reader), 1);
+    if (this.#readers.length === 0) this.#written.end = 0;
+    this.isActive = this.#readers.length + this.#lists.size > 0;
   }
 
   /** The lists that have grown least recently are forgotten first. */
@@ -186,6 +190,8 @@ export class DeletedRanges {
 
 /** Follows one walk over a snapshot. It must be told of every key that the walk visits. */
 export class DeletedRangeReader {
+  /** The offset of the first key after its snapshot, among those that the owner has noted as written. */
+  writtenFrom = 0;
   readonly #owner: DeletedRanges;
   readonly #serial: number;
   readonly #isReverse: boolean;

@@ -18,6 +18,10 @@ const FIRST_KEY_BYTES = 64;
 /** Blocks up to this size are copied into a reused array. */
 const KEEP_BYTES = 1024 * 1024;
 
+/** The arrays of recycled cursors. Allocating and collecting one costs a short listing more than reading its keys. */
+const spareCopies: Uint8Array[] = [];
+const MAX_SPARE = { count: 32, bytes: 32 * 1024 };
+
 export class BlockCursor {
   keyBytes: Uint8Array = NO_BYTES;
   keyEnd = 0;
@@ -64,6 +68,14 @@ export class BlockCursor {
     this.bytes = NO_BYTES;
     this.#block = NO_BYTES;
     this.#words = NO_WORDS;
+  }
+
+  /** See `TableCursor.recycle`. */
+  recycle(): void {
+    const copy = this.#copy;
+    this.#copy = NO_BYTES;
+    if (copy !== NO_BYTES && copy.length <= MAX_SPARE.bytes && spareCopies.length < MAX_SPARE.count)
+      spareCopies.push(copy);
   }
 
   first(): true {
@@ -146,6 +158,7 @@ export class BlockCursor {
 
   #copied(block: Uint8Array): Uint8Array {
     if (block.length > KEEP_BYTES) return block.slice();
+    if (this.#copy === NO_BYTES) this.#copy = spareCopies.pop() ?? NO_BYTES;
     // A short listing reads only one block, so the first copy gets no spare room.
     if (this.#copy === NO_BYTES) return (this.#copy = new Uint8Array(block));
     if (block.length > this.#copy.length) this.#copy = new Uint8Array(Math.min(KEEP_BYTES, 2 * block.length));

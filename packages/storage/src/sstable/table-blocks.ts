@@ -97,19 +97,24 @@ export function keyRangeOfBlock(table: Table, offset: number, compressor: Compre
   return keyRangeOfTable(table);
 }
 
-/** Returns the data block that contains a file offset, or else the nearest one before it. Reads one index. */
-export function dataBlockAt(table: Table, offset: number, compressor: Compressor): TypedBlockHandle {
+/**
+ * Returns a function that finds the data block which contains a file offset, or else the nearest one before it. The
+ * offsets must ascend, so that each index is read only once.
+ */
+export function dataBlockFinder(table: Table, compressor: Compressor): (offset: number) => TypedBlockHandle {
   let partition = partitionAt(table, 0);
-  while (offset >= partition.index.offset + partition.index.storedBytes && partition.number + 1 < table.partitions) {
-    partition = partitionAt(table, partition.number + 1);
-  }
-  const bytes = readIndex(partition, table, compressor);
-  const count = indexEntryCount(bytes);
-  for (let i = 0; ; i += 1) {
-    const handle = readBlockHandle(bytes, indexEntryAt(bytes, count, i), BLOCK_TYPE_DATA);
-    requireListed(table, partition.index, handle);
-    if (offset < handle.offset + handle.storedBytes || i === count - 1) return handle;
-  }
+  let index: Uint8Array | undefined;
+  let block = 0;
+  return (offset) => {
+    while (offset >= partition.index.offset + partition.index.storedBytes && partition.number + 1 < table.partitions)
+      [partition, index, block] = [partitionAt(table, partition.number + 1), undefined, 0];
+    index ??= readIndex(partition, table, compressor);
+    for (const count = indexEntryCount(index); ; block += 1) {
+      const handle = readBlockHandle(index, indexEntryAt(index, count, block), BLOCK_TYPE_DATA);
+      requireListed(table, partition.index, handle);
+      if (offset < handle.offset + handle.storedBytes || block === count - 1) return handle;
+    }
+  };
 }
 
 /** Returns the range from the table's first key to its last, inclusive. */

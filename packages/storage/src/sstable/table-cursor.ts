@@ -153,6 +153,12 @@ export class TableCursor implements Cursor {
     return this.#preceding(this.#partition, this.#block);
   }
 
+  /** Optional. Lets other cursors reuse this one's memory. Neither it nor its current record may be used afterwards. */
+  recycle(): void {
+    this.#current.recycle();
+    this.#spare.recycle();
+  }
+
   provide(block: Uint8Array): void {
     assert(this.wants !== undefined, 'a block was provided that the cursor had not requested');
     if (this.#held.length === MAX_HELD) {

@@ -16,7 +16,7 @@ import { PagedString } from '@torc/collections/types/paged-string';
 import { CollectionStore, type PageReader } from '@torc/node/store/collections/collection-store';
 import { PageKey } from '@torc/node/store/collections/page-key';
 import type { JointSnapshotPlan } from '@torc/server/admin/backup-plan';
-import { CURSOR_AT_ENTRY, CURSOR_NEEDS_DISK_READ } from '@torc/storage/cursor';
+import { type BlockRequest, type Cursor, CURSOR_AT_ENTRY, CURSOR_NEEDS_DISK_READ } from '@torc/storage/cursor';
 import type { Engine } from '@torc/storage/engine';
 import { EngineKey, KEY_PREFIX_BYTES, writeKeyPrefix } from '@torc/storage/key';
 import type { Snapshot } from '@torc/storage/read/snapshot';
@@ -53,9 +53,16 @@ export function freeJointSnapshot(world: ClusterWorld, { shares }: JointSnapshot
 }
 
 function textOf(engine: Engine, snapshot: Snapshot, key: EngineKey): string {
-  const found = find(engine, snapshot, key);
+  // The pages of a value share few blocks, and the members' caches are too small for them.
+  const blocks = new Map<string, Uint8Array>();
+  const load = (wanted: BlockRequest): Uint8Array =>
+    blocks.getOrInsertComputed(`${wanted.owner.path}:${wanted.handle.offset}`, () =>
+      engine.parts.blocks.loadOwned(wanted),
+    );
+  const cursor = snapshot.cursor();
+  const found = find(cursor, load, key);
   if (found === undefined) return '';
-  return textOfValue(key, found, (db, id, number) => find(engine, snapshot, new PageKey().aim(db, id, number))?.value);
+  return textOfValue(key, found, (db, id, number) => find(cursor, load, new PageKey().aim(db, id, number))?.value);
 }
 
 export function textOfValue(
@@ -78,14 +85,17 @@ export function textOfValue(
   return text;
 }
 
-function find(engine: Engine, snapshot: Snapshot, key: EngineKey): { type: number; value: ByteRange } | undefined {
+function find(
+  cursor: Cursor,
+  load: (wanted: BlockRequest) => Uint8Array,
+  key: EngineKey,
+): { type: number; value: ByteRange } | undefined {
   const from = new Uint8Array(KEY_PREFIX_BYTES + key.end - key.start);
   writeKeyPrefix(from, 0, key.bucket, key.position);
   from.set(key.bytes.subarray(key.start, key.end), KEY_PREFIX_BYTES);
-  const cursor = snapshot.cursor({ from });
   let code = cursor.seek(from, 0, from.length);
   for (; code === CURSOR_NEEDS_DISK_READ; code = cursor.seek(from, 0, from.length)) {
-    if (cursor.wants !== undefined) cursor.provide(engine.parts.blocks.loadOwned(cursor.wants));
+    if (cursor.wants !== undefined) cursor.provide(load(cursor.wants));
   }
   if (code !== CURSOR_AT_ENTRY) return undefined;
   const { keyBytes, keyStart, keyEnd, recordBytes, recordStart } = cursor;
