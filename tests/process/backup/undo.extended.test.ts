@@ -144,6 +144,20 @@ test('a key that is written after the window or after the plan stays, even if it
   assertSameContents(await readAllKeys(store.node.port), expected);
 });
 
+test('a key that is deleted again after the window stays deleted, before and after its tombstone is purged', async (context) => {
+  const store = await followedNode(context);
+  const window = { db: 0, ...(await store.mistake(['DEL', 'string:0', 'string:1', 'string:2'])) };
+  await store.run(['DEL', 'string:0']);
+  await store.location.nextPoint(store.node.port);
+  await store.run(['DEL', 'string:1']);
+  for (const isPurged of [false, true]) {
+    await store.location.nextPoint(store.node.port);
+    if (isPurged) await store.node.compact();
+    const { lists } = await store.plan(window);
+    assert.deepEqual([lists.since.count, lists.recreate.listed.keys], [2, [{ db: 0, key: 'string:2' }]]);
+  }
+});
+
 test('an undo refuses another store', async (context) => {
   const store = await followedNode(context);
   await using other = await StandaloneNode.start();

@@ -49,7 +49,7 @@ test('every kind of write names its keys, in commit order', async () => {
   const reader = await Reader.start();
   assert.equal(reader.world.node.engine.formatVersion, FORMAT_VERSION_WITH_FEEDS);
   for (const [commands, expected] of [
-    [['SET a 1', 'GET a', 'DEL missing', 'RENAME a b'], /^write a (write b delete a|delete a write b)$/],
+    [['SET a 1', 'GET a', 'DEL missing', 'RENAME a b'], /^write a delete missing (write b delete a|delete a write b)$/],
     [['MULTI', 'HSET h f v', 'RPUSH l x', 'EXEC', 'HSET h g v'], /^write h write l write h$/],
     [["EVAL return(redis.call('incr','n')) 0"], /^write n$/],
     [['MOVE b 1'], /^delete b$/],

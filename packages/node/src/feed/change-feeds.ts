@@ -42,6 +42,11 @@ export class ChangeFeeds {
     return this.#deps.buckets.some(({ db }) => this.#logs.exist(db));
   }
 
+  /** Whether this node stores records of the database's feed. */
+  has(db: number): boolean {
+    return this.#logs.exist(db);
+  }
+
   /** By database, the totals of the logs that this node leads. They may be half a minute old. */
   ledLogs(): Map<number, FeedStatus> {
     const nowMs = this.#deps.clock.wallMs();

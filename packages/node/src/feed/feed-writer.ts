@@ -20,6 +20,7 @@ import type { TrailingEntry, TrailingEntrySource, TrailingScope } from '@torc/cl
 import { FORMAT_VERSION_WITH_FEEDS } from '@torc/storage/commit-log/frame';
 import { POSITIONS_PER_SLOT_GROUP } from '@torc/storage/flush-marks/mark';
 import { type EngineKey, FIRST_COLLECTION_PAGE_BUCKET } from '@torc/storage/key';
+import { isFlushCutoffKey } from '../store/flush-cutoffs.ts';
 import type { KeyWriteCause } from '../store/key-write-signal.ts';
 import type { FeedDeps } from './feed-deps.ts';
 import type { FeedLogs } from './feed-logs.ts';
@@ -167,12 +168,13 @@ export class FeedWriter implements TrailingEntrySource {
 
   #note(key: EngineKey, cause: KeyWriteCause): void {
     if (key.bucket >= FIRST_COLLECTION_PAGE_BUCKET || !this.#logs.exist(key.bucket)) return;
+    if (cause === 'absence' && isFlushCutoffKey(key.bytes, key.start, key.end)) return;
     const { memtable } = this.#deps.engine;
     const ref = memtable.find(key);
     assert(ref !== 0, 'a name is noted after its record has been written');
     const [record, at] = [memtable.bytesOf(ref), memtable.recordAt(ref)];
     if (this.#omitsHints && isHint(record, at, at + memtable.recordBytes(ref))) return;
-    const event = cause === 'write' && winningSiblingIsTombstone(record, at) ? 'delete' : (cause as FeedEvent);
+    const event = cause === 'expiry' ? cause : winningSiblingIsTombstone(record, at) ? 'delete' : 'write';
     this.#changesOf(key.bucket, key.position).add(event, key.bytes, key.start, key.end);
   }
 

@@ -1,5 +1,5 @@
 /**
- * The tombstone that a ring writes when a client deletes a key that has no value (`docs/internals/deletes.md`). It wins
+ * The tombstone that is written when a client deletes a key that has no value (`docs/internals/deletes.md`). It wins
  * against older hints, but the key has not changed for clients. Its operation id therefore holds the key's previous
  * version, which WATCH continues to see.
  */

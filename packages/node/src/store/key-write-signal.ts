@@ -19,7 +19,7 @@ export type KeyWriteListener = (key: EngineKey, cause: KeyWriteCause) => void;
 
 /** The listeners in the order in which they are called, and the causes that each receives. */
 const LISTENERS = [
-  { name: 'feed', causes: ['write', 'expiry'] },
+  { name: 'feed', causes: ['write', 'expiry', 'absence'] },
   { name: 'rows', causes: ['write', 'expiry', 'absence'] },
   { name: 'tracking', causes: ['write', 'expiry'] },
   { name: 'swap', causes: ['write'] },
