@@ -176,11 +176,13 @@ export function deleteKey(call: Call, arg: number): boolean {
 /**
  * Call when a command would have deleted any value of the key, but has found none. On a ring, an older write may still
  * be on its way as a hint, so the deletion is recorded. With siblings, that write would be concurrent and stay anyway.
- * A standalone node records it only for a change feed, so that the undo of an earlier delete leaves the key absent.
+ * A standalone node records it only for a change feed, so that the undo of an earlier delete leaves the key absent. On
+ * a full disk it keeps the reserve for deletes that free space.
  */
 export function deleteMissingKey(call: Call, arg: number): void {
   const { args, db, keyspace, node } = call;
-  if ((call.ringHost === undefined && !node.feeds.has(db)) || keyspace.mayBeStale) return;
+  const isNeeded = call.ringHost !== undefined || (node.feeds.has(db) && !node.engine.isFull);
+  if (!isNeeded || keyspace.mayBeStale) return;
   const [start, end] = [args.starts[arg] as number, args.ends[arg] as number];
   if (end - start > node.limits.keyBytes || node.probe.planted('missing-key-not-deleted')) return;
   if (node.keepsSiblings(db) && !isFlushCutoffKey(args.bytes, start, end)) return;

@@ -83,7 +83,7 @@ test('unsharding frees list records that FLUSHDB left on disk, even if garbage c
   t.mock.restoreAll();
   assert.ok(allPages(world, 1) > 0);
   assert.doesNotMatch(await setLayout(world, 'unsharded'), /refused/);
-  assert.equal(allPages(world, 1), 0);
+  await world.until(() => allPages(world, 1) === 0);
   await world.pass(1500);
   await fill(world, 1);
   for (const key of KEYS) await assertList(world, key, LIST_ELEMENTS, 1);

@@ -59,7 +59,7 @@ export type ShardingLayoutChangeStep =
   ({ readonly kind: 'switch' | 'stage' } & ShardingLayoutSwitch) | { readonly kind: 'edit'; readonly next: Topology };
 
 export interface SwitchConditions {
-  /** No member had a key or page of the database after the step `confirm`. */
+  /** No member had a record of the database after the step `confirm`. */
   readonly isEmpty: boolean;
 }
 

@@ -1,6 +1,7 @@
 /**
  * RANDOMKEY. An equal chance for every key would need a full scan, so it reads a short run of keys from a random
- * position, and draws one of them. That evens out the gaps between positions, and reaches keys that share a hash tag.
+ * position, and draws one of them. That evens out the gaps between positions. Of the keys that share a hash tag,
+ * only the first `RUN_KEYS` can be drawn.
  */
 import type { EagerSteps } from '@torc/base/eager';
 import { copyToSlab } from '@torc/base/slab';

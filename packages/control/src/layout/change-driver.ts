@@ -39,7 +39,10 @@ const CHECK_MS = { status: 1000, driver: 4000 };
 
 const STEPS = ['drain', 'freeze', 'confirm'] as const;
 
-/** A member may receive the copy of a hint after it has drained, so the members drain again. */
+/**
+ * A member may receive the copy of a hint after it has drained, so the members drain again. The tombstone that makes
+ * such a copy harmless would prevent this switch, but not on a member of release 0.6.
+ */
 const STEPS_IF_EMPTY = ['drain', ...STEPS] as const;
 
 const INTERRUPTED = 'the topology changed meanwhile: see torc topology';

@@ -7,6 +7,8 @@
  * - `freeze`: the member runs nothing more in the old partitions, even if it restarts or is elected.
  * - `confirm`: every replica has acknowledged an append that its leader sent during this step. No write can follow, so
  *   all replicas have the same records of the database for as long as the attempt lasts.
+ *
+ * If the old and the new replicas differ, `check` and `confirm` also require that the member has no such record.
  */
 import type { PartitionHintStats } from '@torc/cluster/hints/hinted-handoff';
 import { ATTEMPT_TIMEOUT_MS, replyMarginMs } from '@torc/cluster/layout/attempt-timing';
