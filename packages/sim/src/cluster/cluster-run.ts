@@ -174,7 +174,7 @@ export class ClusterRun {
       new TrackingWorkload(this.#world, tracking.clients, random.fork('tracking'), (what) =>
         this.#violations.push(what),
       );
-    if (this.#tracking !== undefined) this.#tracking.hasFlushes = flushes !== undefined;
+    if (this.#tracking !== undefined) this.#tracking.hasFlushes = (flushes ?? this.#search) !== undefined;
   }
 
   async run(): Promise<ClusterRunResult> {
