@@ -130,6 +130,33 @@ test('DUMP, an export and a backup have the same bytes for a paged string as for
   assert.deepEqual(await serialized(), paged);
 });
 
+test('BITOP combines every byte of long values, whatever their length', async () => {
+  const { ask } = await open(100_000);
+  for (const length of [1025, 4099, 65_539, 70_002]) {
+    const a = Buffer.from(Array.from({ length }, (_, at) => 0x30 + (at % 7)));
+    const b = Buffer.from(Array.from({ length }, (_, at) => 0x70 + (at % 5)));
+    const expected = (of: (x: number, y: number) => number): string =>
+      Buffer.from(a.map((x, at) => of(x, b[at] as number))).toString();
+    await ask(`SET a ${a.toString()}`, `SET bb ${b.toString()}`);
+    assert.equal(
+      await ask('BITOP AND out a bb', 'GET out'),
+      expected((x, y) => x & y),
+    );
+    assert.equal(
+      await ask('BITOP OR out a bb', 'GET out'),
+      expected((x, y) => x | y),
+    );
+    assert.equal(
+      await ask('BITOP XOR out a bb', 'GET out'),
+      expected((x, y) => x ^ y),
+    );
+    assert.equal(
+      await ask('BITOP NOT out a', 'BITOP AND out out bb', 'GET out'),
+      expected((x, y) => ~x & y),
+    );
+  }
+});
+
 test('SWAPDB and MOVE take the pages along', async () => {
   const { world, ask, text } = await open(100_000);
   assert.equal(await ask('SWAPDB 0 1', 'SELECT 1', 'MOVE k 2', 'SELECT 2', 'GET k'), text);

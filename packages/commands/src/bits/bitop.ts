@@ -21,6 +21,7 @@ const NOTHING = new Uint8Array(0);
 
 /** The buffer of the last large result, unless a command is using it. Allocating one costs more than filling it. */
 let spare: ArrayBufferLike | undefined;
+let stepWords: Int32Array | undefined;
 
 export const bitop: CommandTableRow = {
   name: 'bitop',
@@ -104,22 +105,32 @@ function* combine(operation: Operation, into: Uint8Array, other: Uint8Array): Ti
 }
 
 function combineRange(operation: Operation, into: Uint8Array, other: Uint8Array, start: number, end: number): void {
-  const code = OPERATIONS.indexOf(operation);
-  const wordsEnd = end - ((end - start) % 8);
-  combineWords(code, dataViewOf(into), dataViewOf(other), start, wordsEnd);
-  for (let at = wordsEnd; at < end; at += 1) into[at] = combined(code, into[at] as number, other[at] as number);
-}
-
-/** The loop has a function of its own, because V8 would otherwise discard its optimized code at the end of it. */
-function combineWords(code: number, a: DataView, b: DataView, start: number, end: number): void {
-  for (let at = start | 0; at < end; at = (at + 8) | 0) {
-    const next = (at + 4) | 0;
-    a.setInt32(at, combined(code, a.getInt32(at, true), b.getInt32(at, true)), true);
-    a.setInt32(next, combined(code, a.getInt32(next, true), b.getInt32(next, true)), true);
+  const isLong = end - start > MAX_SLAB_ARRAY_BYTES && into.byteOffset % 4 === 0;
+  const wordCount = isLong ? (end - start) >>> 2 : 0;
+  if (isLong) {
+    const words = new Int32Array(into.buffer, into.byteOffset + start, wordCount);
+    combineWords(operation, words, other === into ? words : alignedCopyOf(other, start, wordCount));
   }
+  for (let at = start + 4 * wordCount; at < end; at += 1)
+    into[at] = combined(operation, into[at] as number, other[at] as number);
 }
 
-/** `code` is the operation's index in `OPERATIONS`. */
-function combined(code: number, a: number, b: number): number {
-  return code === 0 ? a & b : code === 1 ? a | b : code === 2 ? a ^ b : ~b;
+/** The copy is valid until the next call. It costs less than reading unaligned words through a `DataView`. */
+function alignedCopyOf(bytes: Uint8Array, start: number, wordCount: number): Int32Array {
+  stepWords ??= new Int32Array(STEP_BYTES / 4);
+  copyBetweenDataViews(dataViewOf(bytes), start, start + 4 * wordCount, new DataView(stepWords.buffer), 0);
+  return stepWords;
+}
+
+/** Each operation has its own loop, because a choice for each word would take longer than the operation. */
+function combineWords(operation: Operation, a: Int32Array, b: Int32Array): void {
+  const { length } = a;
+  if (operation === 'and') for (let at = 0; at < length; at += 1) a[at] = (a[at] as number) & (b[at] as number);
+  else if (operation === 'or') for (let at = 0; at < length; at += 1) a[at] = (a[at] as number) | (b[at] as number);
+  else if (operation === 'xor') for (let at = 0; at < length; at += 1) a[at] = (a[at] as number) ^ (b[at] as number);
+  else for (let at = 0; at < length; at += 1) a[at] = ~(b[at] as number);
+}
+
+function combined(operation: Operation, a: number, b: number): number {
+  return operation === 'and' ? a & b : operation === 'or' ? a | b : operation === 'xor' ? a ^ b : ~b;
 }
