@@ -115,9 +115,9 @@ export class ShardingLayoutChangeDriver {
       const obstacle = await this.#attemptIfReady(direct);
       if (obstacle?.endsWith(HAS_RECORDS) !== true) return;
     }
-    if (step.kind === 'switch') return void (await this.#attemptIfReady(step));
-    if ((await this.check(step, CHECK_MS.driver)) !== undefined) return;
-    await this.#propose((now) => (now.epoch === epoch ? withShardingLayoutStagingClass(now, step.db) : undefined));
+    if (step.kind === 'switch') await this.#attemptIfReady(step);
+    else if ((await this.check(step, CHECK_MS.driver)) === undefined)
+      await this.#propose((now) => (now.epoch === epoch ? withShardingLayoutStagingClass(now, step.db) : undefined));
   }
 
   async #abortIfAbandoned(attempt: ShardingLayoutSwitchAttempt): Promise<void> {
