@@ -122,7 +122,7 @@ function alignedCopyOf(bytes: Uint8Array, start: number, wordCount: number): Int
   return stepWords;
 }
 
-/** Each operation has its own loop, because a choice for each word would take longer than the operation. */
+/** Each operation has its own loop, to keep the test of `operation` out of the inner loop. */
 function combineWords(operation: Operation, a: Int32Array, b: Int32Array): void {
   const { length } = a;
   if (operation === 'and') for (let at = 0; at < length; at += 1) a[at] = (a[at] as number) & (b[at] as number);

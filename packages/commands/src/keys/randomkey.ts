@@ -19,8 +19,8 @@ import { defineWholeDatabaseHandlers, ifAclReadable, keyListerForCurrentTransact
 const RUN_KEYS = 16;
 
 /**
- * The undrawn keys of a standalone node's last run. Its seeks cost ten times as much as a draw, so calls share a run
- * while it is certain that none of its keys has been deleted or has expired.
+ * For each standalone node, the keys of the last run that have not been returned yet. Later calls draw from them
+ * without a seek, until anything is written or the clock advances.
  */
 const sharedRuns = new WeakMap<TorcNode, KeyRun>();
 
@@ -48,7 +48,7 @@ function* drawKey(call: Call): EagerSteps<ReplyRenderer> {
   return (reply) => reply.value(key);
 }
 
-/** Returns an error reply if that fails before it has found a key. */
+/** Fills the run. Returns an error reply if the scan fails before it has found a key. */
 function* read(call: Call, run: KeyRun): EagerSteps<ReplyRenderer | undefined> {
   const { db, ringHost } = call;
   for (const range of rangesFromRandomPosition(call)) {

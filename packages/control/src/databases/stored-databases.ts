@@ -27,7 +27,10 @@ export function storedDatabaseSizes(engine: Engine, databases: readonly number[]
   });
 }
 
-/** Whether the node may have a record of the database. Tombstones count, and finding one may block on the disk. */
+/**
+ * Whether this node stores any record of the database, including a tombstone. It may read from disk synchronously, and
+ * returns true if it meets a damaged block.
+ */
 export function storesAnyRecordOf(engine: Engine, db: number): boolean {
   try {
     return bucketsOfDatabase(db)

@@ -129,7 +129,7 @@ export class DatabaseApi {
     });
   }
 
-  /** Whether no member reports a key. If so, it waits for missing reports. */
+  /** Resolves to false once a member reports a key. Waits up to `READY_MS` for members that have not answered. */
   async #areEmpty(databases: readonly number[]): Promise<boolean> {
     const { peers, ring } = this.#member;
     const deadlineMs = this.#clock.monotonicMs() + READY_MS;

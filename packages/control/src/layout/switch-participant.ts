@@ -26,7 +26,7 @@ import { storesAnyRecordOf } from '../databases/stored-databases.ts';
 const POLL_MS = 2;
 const ELECTION_POLL_MS = 20;
 
-/** The obstacle to a switch that skips the staging class. Waiting does not remove it. */
+/** A member's answer if the database is not empty, so that it must move through the staging class. */
 export const HAS_RECORDS = 'has records that must be copied';
 
 export interface ShardingLayoutSwitchParticipantDeps

@@ -65,7 +65,7 @@ class DatabaseIndex {
   readonly damage = new WeakMap<ManifestTable, DamageError>();
   /** The tables whose last attempt failed for another reason. They wait for the others, and for the retry timer. */
   readonly failures = new WeakMap<ManifestTable, { readonly error: Error; readonly round: number }>();
-  /** The runs whose tables were found to have all their files. Every listing asks for that. */
+  /** Caches `isComplete`: the lists of sorted runs in which every table has its name file. */
   completeFor = new WeakSet<readonly SortedRun[]>();
   readonly covers: (meta: TableMeta) => boolean;
 

@@ -159,7 +159,7 @@ export class NameCursor {
     for (let source; (source = this.#tables.pop()) !== undefined;) source.close();
   }
 
-  /** Sources are added newest first. */
+  /** Call for the newest source first: if several sources have a key, the one that was added first wins. */
   #add(source: NameSource): void {
     this.#heap.push({ source, age: this.#heap.length, isAtEntry: false });
   }
@@ -174,7 +174,7 @@ export class NameCursor {
     }
   }
 
-  /** Returns false if a name file is missing. */
+  /** Adds a source for each table. Returns false if a table has no name file, and `window` does not cover it. */
   #addTables(names: NameRange, window: NameWindow | undefined): boolean {
     const { db } = this.#scope;
     const { blocks, keyIndex } = this.#parts;

@@ -162,7 +162,7 @@ export class DeletedRanges {
     this.#drop(reader);
   }
 
-  /** Without a reader, drops all. */
+  /** Forgets the given reader, or all readers if none is given. */
   #drop(reader?: DeletedRangeReader): void {
     const readers = this.#readers;
     if (reader === undefined) readers.length = 0;
@@ -190,7 +190,7 @@ export class DeletedRanges {
 
 /** Follows one walk over a snapshot. It must be told of every key that the walk visits. */
 export class DeletedRangeReader {
-  /** The offset of the first key after its snapshot, among those that the owner has noted as written. */
+  /** Where the keys written after this reader's snapshot begin, in the list of writes that `DeletedRanges` keeps. */
   writtenFrom = 0;
   readonly #owner: DeletedRanges;
   readonly #serial: number;

@@ -18,7 +18,7 @@ const FIRST_KEY_BYTES = 64;
 /** Blocks up to this size are copied into a reused array. */
 const KEEP_BYTES = 1024 * 1024;
 
-/** The arrays of recycled cursors. Allocating and collecting one costs a short listing more than reading its keys. */
+/** Block buffers that finished cursors have returned, so that a short listing need not allocate one. */
 const spareCopies: Uint8Array[] = [];
 const MAX_SPARE = { count: 32, bytes: 32 * 1024 };
 

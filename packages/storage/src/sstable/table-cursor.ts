@@ -153,7 +153,10 @@ export class TableCursor implements Cursor {
     return this.#preceding(this.#partition, this.#block);
   }
 
-  /** Optional. Lets other cursors reuse this one's memory. Neither it nor its current record may be used afterwards. */
+  /**
+   * Hands this cursor's block buffers to later cursors. The cursor and its current record are invalid afterwards.
+   * Without this call, the buffers are left to the garbage collector.
+   */
   recycle(): void {
     this.#current.recycle();
     this.#spare.recycle();

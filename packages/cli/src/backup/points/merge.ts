@@ -108,7 +108,7 @@ async function* merge(readers: readonly EntryReader[], keepsMarks: boolean): Ent
   yield chunk.take();
 }
 
-/** Inserts a stream so that `queue.pop()` returns the one with the lowest key, and of those the newest. */
+/** Keeps the queue sorted: its last stream has the lowest current key. Among equal keys, the newest stream is last. */
 function enqueue(queue: Stream[], stream: Stream): void {
   const key = stream.cursor.current;
   if (key === undefined) return;
