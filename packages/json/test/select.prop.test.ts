@@ -1,6 +1,10 @@
-/** Compares paths with a model that works on parsed values, and feeds the parser malformed paths. */
+/**
+ * Compares paths with a model that works on parsed values, and feeds the parser malformed paths. `TORC_FUZZ_SECONDS`
+ * lengthens that test.
+ */
 import assert from 'node:assert/strict';
 import { test } from 'node:test';
+import { FUZZ_MS } from '@torc/testkit/seed';
 import * as fc from 'fast-check';
 import { JsonError, JsonLimitError } from '../src/limits.ts';
 import { isSingular, parsePath } from '../src/path.ts';
@@ -49,14 +53,16 @@ const selector: fc.Arbitrary<ModelSelector> = fc.oneof(
       childrenOf(value).filter((child) => (typeof child === 'number' && child > bound) || memberOf(child, 'a').length),
   })),
 );
+const step = fc.tuple(fc.boolean(), fc.array(selector, { minLength: 1, maxLength: 2 })).map(([descends, selectors]) => {
+  return { descends, selectors, text: `${descends ? '..' : ''}[${selectors.map(({ text }) => text).join(', ')}]` };
+});
 
 test('a path selects what the model selects, in the same order', async () => {
-  const step = fc.tuple(fc.boolean(), fc.array(selector, { minLength: 1, maxLength: 2 }));
   const property = fc.property(document, fc.array(step, { maxLength: 3 }), (root, steps) => {
     let path = '$';
     let expected: unknown[] = [root];
-    for (const [descends, selectors] of steps) {
-      path += `${descends ? '..' : ''}[${selectors.map(({ text }) => text).join(', ')}]`;
+    for (const { descends, selectors, text } of steps) {
+      path += text;
       const parents = descends ? expected.flatMap(withDescendants) : expected;
       expected = parents.flatMap((parent) => selectors.flatMap(({ apply }) => apply(parent)));
     }
@@ -65,17 +71,32 @@ test('a path selects what the model selects, in the same order', async () => {
   await fc.assert(property, { seed: 1, numRuns: 2000 });
 });
 
-test('any sequence of tokens is a path, or is refused with a printable message', async () => {
+test('any text is a path, or is refused with a printable message', async (t) => {
   const tokens = '$ @ . .. [ ] [?( )] ( ) * , : a é 0 -1 1e999 \' " \\ \\u == < =~ ! && || null'.split(' ');
-  const property = fc.property(fc.array(fc.constantFrom(...tokens, ' ', '\n'), { maxLength: 12 }), (parts) => {
+  const token = fc.constantFrom(...tokens, ' ', '\n');
+  const damaged = fc
+    .tuple(fc.array(step, { maxLength: 3 }), fc.array(fc.tuple(token, fc.nat(), fc.nat(2)), { maxLength: 2 }))
+    .map(([steps, edits]) => {
+      const path = `$${steps.map(({ text }) => text).join('')}`.split('');
+      for (const [inserted, at, removedCount] of edits) path.splice(at % (path.length + 1), removedCount, inserted);
+      return path;
+    });
+  let [runCount, validCount] = [0, 0];
+  const property = fc.property(document, fc.oneof(fc.array(token, { maxLength: 12 }), damaged), (root, parts) => {
+    runCount += 1;
     try {
-      assert.ok(Array.isArray(JSON.parse(selected('{"a":[0,{"a":null}],"é":"a"}', parts.join('')))));
+      assert.ok(Array.isArray(JSON.parse(selected(JSON.stringify(root), parts.join('')))));
+      validCount += 1;
     } catch (error) {
       if (!(error instanceof JsonError)) throw error;
       assert.match(error.message, /^[ -~]*JSON path[ -~]*$/);
     }
   });
-  await fc.assert(property, { seed: 1, numRuns: 5000 });
+  const endMs = performance.now() + FUZZ_MS;
+  for (let seed = 1; seed === 1 || performance.now() < endMs; seed += 1)
+    await fc.assert(property, { seed, numRuns: 5000 });
+  t.diagnostic(`${runCount} paths, ${validCount} valid`);
+  assert.ok(validCount > runCount / 10);
 });
 
 test('legacy paths select like their counterparts with $', () => {

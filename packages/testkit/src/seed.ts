@@ -4,3 +4,6 @@ import assert from 'node:assert/strict';
 export const SEED: number = Number(process.env['TORC_SEED'] ?? 1);
 
 assert.ok(Number.isSafeInteger(SEED), 'TORC_SEED must be an integer');
+
+/** The time for which the tests of parsers keep trying new inputs, after their fixed ones. */
+export const FUZZ_MS: number = 1000 * Number(process.env['TORC_FUZZ_SECONDS'] ?? 0);

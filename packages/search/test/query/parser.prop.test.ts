@@ -8,7 +8,7 @@ import { distanceMetres } from '@torc/base/geo/area';
 import type { Position } from '@torc/base/geo/geohash';
 import { SeededRandom } from '@torc/testkit/random-choices';
 import { proposes } from '@torc/testkit/search-model';
-import { SEED } from '@torc/testkit/seed';
+import { FUZZ_MS, SEED } from '@torc/testkit/seed';
 import { PENDING_ROWS } from '@torc/base/row-terms';
 import { SearchError } from '../../src/errors.ts';
 import { matches } from '../../src/query/match.ts';
@@ -163,7 +163,7 @@ test('any text gives a result or a printable SearchError', (t) => {
     '=>[KNN ',
     '@v:[VECTOR_RANGE 9 $v]',
   ];
-  const endMs = performance.now() + 1000 * Number(process.env['TORC_FUZZ_SECONDS'] ?? 0);
+  const endMs = performance.now() + FUZZ_MS;
   let [runCount, validCount] = [0, 0];
   for (; runCount < 3000 || performance.now() < endMs; runCount += 1) {
     let text = random.chance(50) ? tree(2).text : '';
