@@ -170,7 +170,7 @@ export function onPinnedBytesGrown(parts: EngineParts, listener: () => void): vo
   const { compactor, keyIndex, termIndex, versionSet } = parts;
   versionSet.onFilterGrown(listener);
   compactor.jobs.onThreadStarted = listener;
-  keyIndex.onGrown = listener;
+  keyIndex.onResized = listener;
   termIndex.onGrown = listener;
 }
 

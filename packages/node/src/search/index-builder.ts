@@ -96,11 +96,14 @@ export class IndexBuilder {
     this.#timer = undefined;
     if (this.#state === 'closed' || this.#state === 'new') return;
     const used = this.#usedDatabases();
+    for (const { db } of deps.buckets) {
+      if (used.includes(db)) deps.engine.parts.keyIndex.start(rowBucketOf(db));
+      else deps.engine.parts.keyIndex.stop(rowBucketOf(db));
+    }
     if (used.length === 0 && !this.isInDoubt) {
       this.#builders.clear();
       return deps.recordStore.keyWrites.set('rows', undefined);
     }
-    for (const db of used) deps.engine.parts.keyIndex.start(rowBucketOf(db));
     this.#readDefinitions();
     this.wakeLater();
     writer.writeNoted();

@@ -42,13 +42,16 @@ test('a search reads only a few blocks of a large index', async () => {
   assert.ok(blocks.diskReads - before < 30, `${blocks.diskReads - before} reads`);
 });
 
-test('a dropped index leaves no record, and writes then call no listener', async () => {
+test('a dropped index leaves no record, term file or reserved memory, and writes then call no listener', async () => {
   const world = await worldWith(300);
   const { engine, indexes, keyWrites } = world.node;
+  await world.flush();
+  assert.ok(world.filesOf('terms').length > 0 && engine.parts.keyIndex.pinnedBytes > 0);
   assert.deepEqual([engine.valueCount(rowBucketOf(0)), keyWrites.has('rows')], [1024 + 300, true]);
   await world.scheduler.settle(indexes.drop(() => true));
   await world.pass(1000);
   assert.deepEqual([engine.valueCount(rowBucketOf(0)), keyWrites.has('rows')], [0, false]);
+  assert.deepEqual([world.filesOf('terms'), engine.parts.keyIndex.pinnedBytes], [[], 0]);
 });
 
 test('the longest key, a large document and one whose row is too large are found', async () => {

@@ -83,8 +83,8 @@ class DatabaseIndex {
 }
 
 export class KeyIndex {
-  /** Called when `pinnedBytes` has grown. */
-  onGrown: () => void = () => {};
+  /** Called when `pinnedBytes` has grown, or an index has been deleted. */
+  onResized: () => void = () => {};
   readonly windows: NameWindows = new NameWindows();
   readonly #context: BackgroundContext;
   readonly #deps: KeyIndexDeps;
@@ -136,8 +136,17 @@ export class KeyIndex {
   start(db: number): void {
     if (this.has(db) || !this.#allows(db)) return;
     this.#indexOf(db);
-    this.onGrown();
+    this.onResized();
     this.wake();
+  }
+
+  /** Deletes a database's index, and frees its memory. */
+  stop(db: number): void {
+    const index = this.#databases.get(db);
+    if (index === undefined) return;
+    this.#databases.delete(db);
+    this.#delete(index, [...index.files.keys()]);
+    this.onResized();
   }
 
   /** Returns the file of a table, which the caller must retain to use it beyond this turn. */
@@ -263,9 +272,9 @@ export class KeyIndex {
     const run = async (): Promise<void> => {
       if (!this.#hasRoomFor(maxFileBytesOf(index, meta))) throw noRoom();
       const id = await control.run<TableFileId>('names', job);
-      if (!isFull()) return this.#open(index, id);
+      if (!isFull() && this.#databases.get(index.db) === index) return this.#open(index, id);
       this.#delete(index, [meta.number]);
-      throw noRoom();
+      if (isFull()) throw noRoom();
     };
     try {
       const done = pace === 'flush' ? run() : this.#lastJob.then(run);
@@ -276,7 +285,7 @@ export class KeyIndex {
       return error;
     }
     probe.reached('name-file-built');
-    this.onGrown();
+    this.onResized();
     return undefined;
   }
 
