@@ -179,7 +179,7 @@ function stepAfterConflict(outcome: 'changed' | 'in-doubt' | 'busy'): CommandSte
   return outcome === 'in-doubt' ? { kind: 'return', result: 'in-doubt' } : START;
 }
 
-/** Loads the keys of a command that has needed a disk read, and the pages that it was looking for, if any. */
+/** Loads the keys of a command that has needed a disk read, the pages that it was looking for, and its index rows. */
 function waitForDisk(
   call: Call,
   command: Command,
@@ -191,7 +191,8 @@ function waitForDisk(
   if (page !== undefined) pages.push(page);
   // A transaction with many keys gets here only if it cannot run in slices.
   const keys = command.runsQueue === true ? commandKeys(command, call) : commandKeysUpToLimit(command, call);
-  const loading = loadKeysFromDisk(call, pages.length === 0 ? keys : [...keys, ...pages], keysAhead);
+  const others = command.isRead ? pages : [...pages, ...call.node.search.rowKeysOf(keys)];
+  const loading = loadKeysFromDisk(call, others.length === 0 ? keys : [...keys, ...others], keysAhead);
   const mayLoadAgain =
     (command.opensCollections === true || mayReadStringPages(call, command)) && pageLoads < MAX_PAGE_LOADS;
   const { reservation } = call.node.runSize;

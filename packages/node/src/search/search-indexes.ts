@@ -4,10 +4,12 @@
  *
  * An answer has only durable rows, of slot groups whose builds were complete from the start of the task to its end.
  */
+import { latin1Text } from '@torc/base/bytes';
 import { DamageError } from '@torc/base/errors';
 import { SLOT_GROUP_BITS, slotGroupOf } from '@torc/base/position';
 import { JsonError } from '@torc/json/limits';
 import { SearchError } from '@torc/search/errors';
+import { coversKey } from '@torc/search/index/schema';
 import { parseAggregate } from '@torc/search/requests/aggregate';
 import { parseSearch } from '@torc/search/requests/search';
 import {
@@ -19,6 +21,7 @@ import {
 } from '@torc/search/requests/tasks';
 import type { SlotGroupRange } from '@torc/storage/flush-marks/mark';
 import type { EngineKey } from '@torc/storage/key';
+import { rowKeyOf } from '@torc/storage/term-index/row-key';
 import type { RingPositionRange } from '@torc/wire/peer/listing-messages';
 import { sleep } from '../time/sleep.ts';
 import { IndexBuilder } from './index-builder.ts';
@@ -34,6 +37,9 @@ import { StoredDocuments } from './stored-documents.ts';
 /** A task waits this long for a build, and then reports its progress. */
 const BUILD_WAIT_MS = 400;
 const BUILD_POLL_MS = 2;
+
+/** Each loaded row pins a block until its command runs. */
+const MAX_LOADED_ROWS = 256;
 
 /** The rows that a task reads. */
 export interface TaskScope {
@@ -89,6 +95,21 @@ export class SearchIndexes {
       const { builtCount, groupCount } = this.#progressOf(id, held);
       return { name, progress: builtCount / groupCount };
     });
+  }
+
+  /** The rows that a write of these keys replaces. The write blocks on the disk for each that has not been loaded. */
+  rowKeysOf(keys: readonly EngineKey[]): EngineKey[] {
+    const { deps, known } = this.#parts;
+    const rowKeys: EngineKey[] = [];
+    for (const key of keys.filter(({ bucket }) => known.covers(bucket))) {
+      const name = latin1Text(key.bytes, key.start, key.end);
+      for (const { id } of deps.indexes.of(key.bucket)) {
+        const index = known.get(id) as KnownIndex;
+        if (coversKey(index.schema, name) && rowKeys.push(rowKeyOf(key, index.prefix)) === MAX_LOADED_ROWS)
+          return rowKeys;
+      }
+    }
+    return rowKeys;
   }
 
   /** Rejects with the error of `scope.check`, or with that of a failed read. */
