@@ -12,6 +12,8 @@ export interface Program {
   readonly args: readonly string[];
   /** Additional environment variables. */
   readonly env?: Readonly<Record<string, string>>;
+  /** The user to run the program as, instead of the caller. */
+  readonly user?: { readonly uid: number; readonly gid: number } | undefined;
   /** Matches the output that signals readiness. Its first group, if any, captures the port. */
   readonly ready: RegExp;
   /** Set if the program is given its port instead of choosing one. */
@@ -40,7 +42,7 @@ process.on('exit', () => {
 export async function startServer(program: Program): Promise<ServerProcess> {
   const { readyLimitMs = 60_000 } = program;
   const env = { ...process.env, ...program.env };
-  const child = spawn(program.file, program.args, { env, stdio: ['ignore', 'pipe', 'pipe'] });
+  const child = spawn(program.file, program.args, { env, ...program.user, stdio: ['ignore', 'pipe', 'pipe'] });
   running.add(child);
   child.on('exit', () => running.delete(child));
   let output = '';

@@ -28,19 +28,22 @@ const SERVERS: Readonly<Record<RedisProduct, { readonly name: string; readonly v
 
 /** Throws if a folder that the user named lacks its program. */
 export function redisPrograms(folders: Readonly<Partial<Record<RedisProduct, string | undefined>>>): RedisPrograms {
-  const locate = (product: RedisProduct, name: string = SERVERS[product].name): string => {
-    const named = folders[product];
-    const file = resolve(named ?? join(root, 'build', 'bench', product, 'bin'), name);
-    if (existsSync(file)) return file;
-    if (named !== undefined) throw new Error(`--${product}: there is no ${name} in ${named}`);
-    return name;
-  };
+  const locate = (product: RedisProduct, name: string = SERVERS[product].name): string =>
+    locateProgram(product, name, folders[product]);
   return {
     redis: locate('redis'),
     valkey: locate('valkey'),
     kvrocks: locate('kvrocks'),
     benchmark: locate('redis', 'redis-benchmark'),
   };
+}
+
+/** Looks in the folder that the user named with `--<product>`, or else in the default folder, or else on the PATH. */
+export function locateProgram(product: string, name: string, namedFolder: string | undefined): string {
+  const file = resolve(namedFolder ?? join(root, 'build', 'bench', product, 'bin'), name);
+  if (existsSync(file)) return file;
+  if (namedFolder !== undefined) throw new Error(`--${product}: there is no ${name} in ${namedFolder}`);
+  return name;
 }
 
 export function findServer(programs: RedisPrograms, product: RedisProduct): ServerLookupResult {
