@@ -13,13 +13,13 @@ export interface PostgresServer extends ServerProcess {
 
 /** PostgreSQL refuses to run as root, so root runs it as `nobody`. */
 const USER = process.getuid?.() === 0 ? { uid: 65_534, gid: 65_534 } : undefined;
-const INSTALL = 'micromamba create -y -p ./build/bench/postgres -c conda-forge postgresql=18 pgvector';
+export const INSTALL_POSTGRES = 'micromamba create -y -p ./build/bench/postgres -c conda-forge postgresql=18 pgvector';
 
 /** `programs` is the value of `--postgres`. */
 export function findPostgres(programs: string | undefined): ServerLookupResult {
   const version = versionOf(locateProgram('postgres', 'postgres', programs));
   return version === undefined
-    ? { missing: `PostgreSQL is not installed: ${INSTALL}` }
+    ? { missing: `PostgreSQL is not installed: ${INSTALL_POSTGRES}` }
     : { software: `PostgreSQL ${version}` };
 }
 

@@ -4,6 +4,7 @@ import { pipeline } from 'node:stream/promises';
 import { seededRandom } from '@torc/base/distributions/random';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
+import { INSTALL_POSTGRES } from '../contenders/postgres.ts';
 import type { SearchRun } from './search-run.ts';
 import { createIndex, ftSearch, timeSearches } from './searches.ts';
 import { timeRespWrites } from './writes.ts';
@@ -38,6 +39,10 @@ function compareAmong(run: SearchRun, count: number): Promise<void> {
       report('the ten nearest', result);
     },
     async postgres({ sql: pool }, report) {
+      if ((await pool`select from pg_available_extensions where name = 'vector'`).length === 0) {
+        console.log(`  postgres is skipped: pgvector is not installed: ${INSTALL_POSTGRES}`);
+        return;
+      }
       const sql = await pool.reserve();
       await sql`create extension vector`;
       // By default, vectors of this size are stored out of line, which makes a scan slower.
