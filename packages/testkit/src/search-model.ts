@@ -88,8 +88,9 @@ export class SearchModel {
     return schema;
   }
 
+  /** Each call has new rows, because a `Row` counts the work on it towards the limit of one query. */
   keysOf(schema: Schema): IndexedKey[] {
-    return this.#indexed.getOrInsertComputed(schema, () =>
+    const keys = this.#indexed.getOrInsertComputed(schema, () =>
       [...this.#keys.values()]
         .filter(({ name, document }) => coversKey(schema, name) && 'fields' in document === (schema.source === 'HASH'))
         .map((key) => {
@@ -97,6 +98,7 @@ export class SearchModel {
           return { ...key, row: new Row(bytes), terms: termsOfRow(bytes) };
         }),
     );
+    return keys.map((key) => ({ ...key, row: new Row(key.row.bytes) }));
   }
 
   /** Scans each partition, and passes its records through their encoding. */
