@@ -5,6 +5,7 @@
  * A vector is first copied into an aligned array of floats. The loops then see at most two kinds of array, which V8
  * compiles to plain loads, and the copy costs far less than the arithmetic.
  */
+import { bulkMemory } from '@torc/base/bulk-memory';
 import { readF64, writeF64 } from '@torc/base/bytes';
 import { MAX_DIMENSIONS } from '../limits.ts';
 
@@ -87,7 +88,8 @@ export function roundDistance({ type }: VectorSpace, distance: number): number {
 /** The result is valid until the next call, and is longer than the vector. */
 function floatsOf(space: VectorSpace, bytes: Uint8Array, start: number): Floats {
   const { type, dimensions } = space;
-  scratch.set(bytes.subarray(start, start + vectorBytes(space)));
+  const sizeBytes = vectorBytes(space);
+  bulkMemory.copy(bytes.subarray(start, start + sizeBytes), scratch.subarray(0, sizeBytes));
   if (type === 'FLOAT32') return ELEMENTS.FLOAT32;
   if (type === 'FLOAT64') return ELEMENTS.FLOAT64;
   if (type === 'BFLOAT16') {
