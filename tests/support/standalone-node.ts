@@ -3,11 +3,12 @@ import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { composeNode } from '@torc/node/compose';
+import type { NodeOptions } from '@torc/node/options';
 import { RespServer } from '@torc/server/resp/resp-server';
 import { NodeRuntime } from '@torc/server/runtime';
 import { toRespServerOptions, type ServeOptions } from '@torc/server/server';
 
-interface Settings extends Pick<ServeOptions, 'engine' | 'treeSizes'> {
+interface Settings extends Pick<ServeOptions, 'engine' | 'treeSizes'>, Partial<Pick<NodeOptions, 'buckets'>> {
   /** Replaces the source of the commands' random choices. */
   readonly random?: () => number;
 }
@@ -32,7 +33,8 @@ export class StandaloneNode implements AsyncDisposable {
     const place = { dataDirectory: join(folder, 'data'), host: '127.0.0.1', port: 0 };
     const options = { ...settings, ...place, maxConnections: 1000, version: '0.1.0' };
     const runtime = await NodeRuntime.acquireSilently(options);
-    const node = await composeNode(runtime.ports, runtime.listener, runtime.options);
+    const { buckets = runtime.options.buckets } = settings;
+    const node = await composeNode(runtime.ports, runtime.listener, { ...runtime.options, buckets });
     const resp = toRespServerOptions(options, runtime);
     const server = new RespServer(node, runtime.ports.clock, {
       ...resp,

@@ -175,17 +175,21 @@ export function deleteKey(call: Call, arg: number): boolean {
 
 /**
  * Call when a command would have deleted any value of the key, but has found none. On a ring, an older write may still
- * be on its way as a hint, so the deletion is recorded. With siblings, that write would be concurrent and stay anyway.
- * A standalone node records it only for a change feed, so that the undo of an earlier delete leaves the key absent. On
- * a full disk it keeps the reserve for deletes that free space.
+ * be on its way as a hint, so the deletion is recorded. On a standalone node or with siblings, only a change feed needs
+ * that, so that the undo of an earlier delete leaves the key absent. The reserve of a full standalone node is for
+ * commands that free space, so it refuses a command that writes nothing else.
  */
 export function deleteMissingKey(call: Call, arg: number): void {
   const { args, db, keyspace, node } = call;
-  const isNeeded = call.ringHost !== undefined || (node.feeds.has(db) && !node.engine.isFull);
-  if (!isNeeded || keyspace.mayBeStale) return;
+  const isStandalone = call.ringHost === undefined;
+  if ((isStandalone && !node.feeds.has(db)) || keyspace.mayBeStale) return;
   const [start, end] = [args.starts[arg] as number, args.ends[arg] as number];
   if (end - start > node.limits.keyBytes || node.probe.planted('missing-key-not-deleted')) return;
-  if (node.keepsSiblings(db) && !isFlushCutoffKey(args.bytes, start, end)) return;
+  if (node.keepsSiblings(db) && !node.feeds.has(db) && !isFlushCutoffKey(args.bytes, start, end)) return;
+  if (isStandalone && node.engine.isFull) {
+    if (keyspace.isAtomic) keyspace.refuseIfOnlyAbsences();
+    else node.engine.admit(false);
+  }
   if (!keyspace.recordAbsence(db, args.bytes, start, end)) return;
   call.deletedMissingKey = true;
   if (node.evictor.isActive) node.evictor.horizons.noteTombstone(db, end - start);

@@ -5,11 +5,13 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import type { ConflictRule } from '@torc/base/record/visibility';
 import { NodeConnections } from '@torc/cli/backup/node-connections';
 import { ScratchTarget } from '@torc/cli/backup/points/scratch-target';
 import { type UndoOptions, UndoPlan } from '@torc/cli/backup/undo/undo';
 import { findUndoPoints } from '@torc/cli/backup/undo/undo-points';
 import type { UndoWindow } from '@torc/cli/backup/undo/verdict';
+import { DEFAULT_BUCKETS } from '@torc/node/bucket';
 import {
   arrayOf,
   assertSameContents,
@@ -24,11 +26,12 @@ import { StandaloneNode } from '../../support/standalone-node.ts';
 
 const HUGE_LIST = arrayOf(3, () => ['RPUSH', 'huge', ...arrayOf(1000, (index) => String(index).padEnd(400, '-'))]);
 
-async function followedNode(context: TestContext) {
+async function followedNode(context: TestContext, conflict: ConflictRule = 'latest') {
+  const buckets = DEFAULT_BUCKETS.map((bucket) => (bucket.db === 1 ? { ...bucket, conflict } : bucket));
   const stack = new AsyncDisposableStack();
   context.after(() => stack.disposeAsync());
   const folder = stack.use(await mkdtempDisposable(join(tmpdir(), 'torc-undo-')));
-  const node = stack.use(await StandaloneNode.start());
+  const node = stack.use(await StandaloneNode.start({ buckets }));
   const [location, { port }] = [stack.use(new FollowedLocation(folder.path)), node];
   const run = (...commands: CommandArguments[]): Promise<unknown> => sendCommands(port, ...commands);
   await run(...commandsForEveryType(400), ...HUGE_LIST, ['SELECT', '1'], ['SET', 'string:1', 'one']);
@@ -156,6 +159,35 @@ test('a key that is deleted again after the window stays deleted, before and aft
     const { lists } = await store.plan(window);
     assert.deepEqual([lists.since.count, lists.recreate.listed.keys], [2, [{ db: 0, key: 'string:2' }]]);
   }
+});
+
+test('a key with siblings that is deleted again after the window stays deleted', async (context) => {
+  const store = await followedNode(context, 'siblings');
+  await store.run(['SELECT', '1'], ['SET', 'string:2', 'two']);
+  await store.location.nextPoint(store.node.port);
+  await sleep(200);
+  const window = { db: 1, ...(await store.mistake(['SELECT', '1'], ['DEL', 'string:1', 'string:2'])) };
+  await store.run(['SELECT', '1'], ['DEL', 'string:1']);
+  for (const isPurged of [false, true]) {
+    await store.location.nextPoint(store.node.port);
+    if (isPurged) await store.node.compact();
+    const { lists } = await store.plan(window);
+    assert.deepEqual([lists.since.listed.keys, lists.recreate.count], [[{ db: 1, key: 'string:1' }], 1]);
+  }
+});
+
+test('an undo recreates no key if the feed has been off since the window', async (context) => {
+  const store = await followedNode(context);
+  const window = await store.mistake(['DEL', 'string:1'], ['SET', 'small', 'overwritten']);
+  await store.location.nextPoint(store.node.port);
+  await store.location[Symbol.asyncDispose]();
+  await store.run(['TORC.FEED', 'STOP']);
+  await until('the feed is gone', 60_000, async () => !store.node.server.node.feeds.has(0));
+  await store.run(['DEL', 'string:1']);
+  await assert.rejects(store.plan(window), /feed of database 0 has been stopped or restarted/);
+  await store.location.follow(store.node.port);
+  await assert.rejects(store.plan(window), /feed of database 0 has been stopped or restarted/);
+  assert.equal((await store.plan({ ...window, prefix: Buffer.from('small') })).changeCount, 1);
 });
 
 test('an undo refuses another store', async (context) => {

@@ -142,6 +142,21 @@ test('a full disk keeps a small feed, and a refused write is not named', async (
   assert.equal(await reader.read(), '1 write later');
 });
 
+test('on a full disk, the delete of a missing key is named if its command frees space, and else refused', async () => {
+  const reader = await Reader.start(3600, { engine: { reserveBytes: 1 << 20 } });
+  await reader.ask('MSET a 1 b 1 c 1');
+  await reader.read();
+  reader.world.fill(0);
+  assert.match(await reader.ask(`SET large ${'x'.repeat(1 << 20)}`), /DISKFULL/);
+  const many = Array.from({ length: 5000 }, (_, at) => `m${at}`).join(' ');
+  for (const commands of [['DEL x'], ['DEL x y'], [`DEL ${many}`], ['GETDEL x'], ['MULTI', 'DEL x', 'EXEC']])
+    assert.match(await reader.ask(...commands), /DISKFULL/, commands[0]?.slice(0, 20));
+  assert.equal(await reader.read(), '1');
+  for (const commands of [['DEL a'], ['DEL x b'], ['MULTI', 'DEL y', 'DEL c', 'EXEC'], ['SELECT 1', 'DEL x']])
+    assert.doesNotMatch(await reader.ask(...commands), /DISKFULL/, commands[0]);
+  assert.equal(await reader.read(), '1 delete a delete x delete b delete y delete c');
+});
+
 async function readerWithDamagedHeads(): Promise<Reader> {
   const reader = await Reader.start();
   const { disk, node, scheduler } = reader.world;

@@ -99,6 +99,21 @@ test('with siblings, a hint is concurrent with a DEL and stays, but a flush dele
   assert.deepEqual(await ring.pipeline('n1')('EXISTS k', 'DBSIZE', 'SELECT 1', 'EXISTS k'), [1, 1, 'OK', 0]);
 });
 
+test('with siblings, a feed names the delete of a missing key, and a late hint still counts as a key', async () => {
+  const buckets = DEFAULT_BUCKETS.slice(0, 1).map((bucket) => ({ ...bucket, conflict: 'siblings' as const }));
+  const ring = await SimRing.start({ buckets });
+  const ask = ring.pipeline('n1');
+  const [, cursor] = await ask('TORC.FEED START', 'TORC.FEED CURSOR');
+  const cut = ring.cutOff('n3');
+  await ring.world.pass(3000);
+  assert.deepEqual(await ring.pipeline('n3')('SET j old', 'SET k old'), ['OK', 'OK']);
+  assert.deepEqual(await ask('DEL j', 'DEL k other'), [0, 0]);
+  assert.match(String(await ask(`TORC.FEED READ ${String(cursor)}`)), /,delete,j,delete,k,delete,other$/);
+  cut.heal();
+  await ring.world.pass(5000);
+  assert.deepEqual(await ask('GET j', 'GET k', 'DBSIZE'), ['old', 'old', 2]);
+});
+
 test('a forwarded write that became a hint does not run after a later DEL', async () => {
   const ring = await new TransactionRing(1, [], [], { levels: SLOPPY_LEVELS }).start();
   const { x } = ring.keys;

@@ -62,6 +62,7 @@ export interface WriteBufferingRecordAccess extends RecordReadWriteAccess {
   readonly size: number;
   readonly keyChanges?: BufferedKeyExistenceChanges;
   newCollection?(key: EngineKey, template: EmptyCollectionTemplate): Collection;
+  refuseIfOnlyAbsences?(): void;
   truncate(size: number): void;
   apply(): void;
 }
@@ -346,5 +347,10 @@ export class Keyspace {
     if (records.hasWrite?.(key) === true) return false;
     records.write(key, this.#next.absence(records.stampOf(key)));
     return true;
+  }
+
+  /** Makes the transaction fail on a full disk if all its writes turn out to be those of `recordAbsence`. */
+  refuseIfOnlyAbsences(): void {
+    this.#writeSet?.refuseIfOnlyAbsences?.();
   }
 }

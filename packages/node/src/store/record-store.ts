@@ -129,7 +129,16 @@ export class RecordStore {
     this.slotLocks = new SlotLocks(running, keyWrites, deps.probe);
     this.admission = new WriteAdmission({ ...shared, advice, slotLocks: this.slotLocks, runSize: this.runSize });
     this.writer = new RecordWriter(
-      { ...shared, stamps, patcher, keyWrites, keepsType, admission: this.admission, values: this.#values },
+      {
+        ...shared,
+        stamps,
+        patcher,
+        keyWrites,
+        keepsType,
+        admission: this.admission,
+        values: this.#values,
+        siblingBuckets: this.#siblingBuckets,
+      },
       identity,
     );
     this.merger = new RecordMerger({ ...shared, dropsSiblings });

@@ -7,6 +7,7 @@
  */
 import { copyBytes } from '@torc/base/bytes';
 import { decodeRecord, encodedRecordBytes } from '@torc/base/record/codec';
+import { actorIdForHintedHandoffWrites } from '@torc/base/record/dot';
 import {
   vectorLengthAfterBlindWrite,
   recordSizeAfterBlindWrite,
@@ -44,6 +45,7 @@ import type { HybridTimestampSource } from '../time/hybrid-timestamp-source.ts';
 import type { GarbageQueue } from './collections/garbage-queue.ts';
 import type { InPlaceRecordPatcher } from './collections/in-place-record-patcher.ts';
 import type { ExpiredKeyAccessReporter } from './expired-key-access-reporter.ts';
+import { isFlushCutoffKey } from './flush-cutoffs.ts';
 import type { KeyWriteSignal } from './key-write-signal.ts';
 import { type RecordPublisher, keyCountDeltaOfWrite } from './record-publisher.ts';
 import type { RunningCommand } from './running-command.ts';
@@ -77,6 +79,7 @@ interface RecordWriterDeps {
   readonly keyWrites: KeyWriteSignal;
   readonly values: ValueBytesCopier;
   readonly keepsType: boolean;
+  readonly siblingBuckets: ReadonlySet<number>;
 }
 
 export class RecordWriter {
@@ -93,6 +96,7 @@ export class RecordWriter {
   readonly #keyWrites: KeyWriteSignal;
   readonly #values: ValueBytesCopier;
   readonly #keepsType: boolean;
+  readonly #siblingBuckets: ReadonlySet<number>;
   readonly #version: BlindWriteMetadata;
   readonly #seen = new VersionVectorScanResult();
   #identity: VersionVectorWriterIdentity;
@@ -111,6 +115,7 @@ export class RecordWriter {
     this.#keyWrites = deps.keyWrites;
     this.#values = deps.values;
     this.#keepsType = deps.keepsType;
+    this.#siblingBuckets = deps.siblingBuckets;
     this.#identity = identity;
     this.#version = {
       ...identity,
@@ -177,6 +182,8 @@ export class RecordWriter {
   /** Clients may still have an expired value in their caches, so its removal is an ordinary write. */
   #writeAbsence(key: EngineKey, next: ValueVersionToWrite, found: boolean): void {
     if (found && !winningSiblingIsTombstone(this.#view.bytes, this.#view.start)) this.#writeOver(key, next, found);
+    else if (this.#siblingBuckets.has(key.bucket) && !isFlushCutoffKey(key.bytes, key.start, key.end))
+      this.#keyWrites.asAbsence(() => this.put(key, withLowestRank(this.#draftOverStored(key, next))));
     else this.#keyWrites.asAbsence(() => this.#writeOver(key, next, found));
   }
 
@@ -300,11 +307,15 @@ export class RecordWriter {
   }
 
   #writeLong(key: EngineKey, next: ValueVersionToWrite, context?: VersionVector): void {
+    this.put(key, this.#draftOverStored(key, next, context));
+  }
+
+  #draftOverStored(key: EngineKey, next: ValueVersionToWrite, context?: VersionVector): TorcRecord {
     const before = this.#record(key);
     // If reserving the timestamp synced the log, read the record again. A failed sync may have rolled back the version
     // that was just read.
     const isSynced = this.#stamps.prepare({ highest: highestStampInRecordOrCausalContext(before, context) });
-    this.put(key, this.draft(isSynced ? this.#record(key) : before, next, context));
+    return this.draft(isSynced ? this.#record(key) : before, next, context);
   }
 
   /** Builds the record that results from writing over `local`, without storing it. Throws a `Refusal`. */
@@ -343,6 +354,15 @@ export class RecordWriter {
     const view = this.#view;
     return this.#engine.read(key, view) ? decodeRecord(view.bytes, view.start, view.end) : undefined;
   }
+}
+
+/**
+ * With siblings, a late hint stays beside the tombstone of a missing key, and must be the winner to count as a key. A
+ * tombstone that is itself a hint keeps its rank, because flushes compare that.
+ */
+function withLowestRank(record: TorcRecord): TorcRecord {
+  const isHint = record.siblings.some(({ dot }) => dot.actor >= actorIdForHintedHandoffWrites(0));
+  return isHint ? record : { ...record, siblings: record.siblings.map((one) => ({ ...one, firstStamp: 1 })) };
 }
 
 /**

@@ -119,6 +119,11 @@ export class WriteAdmission {
     if (this.#slotLocks.any) this.#slotLocks.requireWritable(key);
   }
 
+  /** Throws a `Refusal` if only deletes are admitted. */
+  requireFreeSpace(): void {
+    this.#engine.admit(false);
+  }
+
   /** Throws a `Refusal` if a key or a value is too long. See `ValueVersionToWrite.storedBytes`. */
   requireSizes(keyBytes: number, valueBytes: number, storedBytes = 0): void {
     const limits = this.#limits;

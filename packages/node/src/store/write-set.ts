@@ -124,6 +124,7 @@ export class WriteSet implements PageReader, PageEditor {
   #keyChanges: BufferedKeyExistenceChanges | undefined;
   #editsOldHead = false;
   #hasBorrowed = false;
+  #refusesOnlyAbsences = false;
   readonly #store: RecordStore;
   readonly #source: WriteSetSource;
   #writes: PendingWrite[] = [];
@@ -429,6 +430,10 @@ export class WriteSet implements PageReader, PageEditor {
     this.#store.prepare();
   }
 
+  refuseIfOnlyAbsences(): void {
+    this.#refusesOnlyAbsences = true;
+  }
+
   /** Drops the writes after a savepoint. */
   truncate(size: number): void {
     if (size === 0 && this.#store.writeSetBug === 'dropped-write-set-leaves-write') this.apply();
@@ -479,6 +484,8 @@ export class WriteSet implements PageReader, PageEditor {
     if (this.size === 0) return;
     const totals = this.#writes.at(-1) ?? NO_WRITES;
     const pages = this.#pages?.all;
+    if (this.#refusesOnlyAbsences && this.#writes.every((write) => this.#versionOf(write).isAbsence))
+      store.admission.requireFreeSpace();
     if (this.#journal.end > 0) store.running.requireRoom(this.#logBytes());
     store.warnOfStall(this.#logBytes());
     // A head whose patch is given up uses two timestamps.

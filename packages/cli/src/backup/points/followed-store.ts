@@ -8,6 +8,7 @@ import type { BackupDigestsReply } from '@torc/server/backup/batch';
 import { type CompressedBlock, unpackBlocks } from '@torc/server/backup/block';
 import { HASH_RING_POSITION_COUNT } from '@torc/server/backup/digest-list';
 import { NO_BYTES, writeEntry } from '@torc/server/backup/entry';
+import { areCursorsOfSameFeed } from '@torc/server/backup/feed-identity';
 import { databaseListText } from '@torc/server/settings/database-list';
 import { BackupError, LostFeed, TransientBackupError } from '../backup-error.ts';
 import { inParallel } from '../in-parallel.ts';
@@ -68,19 +69,34 @@ export class FollowedStore {
     const link = this.#link;
     const started: number[] = [];
     const cursors = await inParallel(databases, DATABASES_AT_ONCE, async ({ db }) => {
-      const take = async (): Promise<string> => latin1Text((await link.ask(['TORC.FEED', 'CURSOR'], db)) as Uint8Array);
-      try {
-        return [db, await take()] as const;
-      } catch (error) {
-        if (!(error instanceof LostFeed)) throw error;
-      }
+      const running = await this.#cursorIfRunning(db);
+      if (running !== undefined) return [db, running] as const;
       await link.ask(['TORC.FEED', 'START'], db);
       started.push(db);
-      return [db, await take()] as const;
+      return [db, await this.#cursor(db)] as const;
     });
     if (started.length > 0)
       this.#note(`started the change feed of database ${databaseListText(started.sort((a, b) => a - b))}`);
     return Object.fromEntries(cursors);
+  }
+
+  /** Whether the database's feed has neither stopped nor restarted since it gave the cursor. */
+  async hasFeedRunSince(db: number, cursor: string): Promise<boolean> {
+    const present = await this.#cursorIfRunning(db);
+    return present !== undefined && areCursorsOfSameFeed(cursor, present);
+  }
+
+  async #cursorIfRunning(db: number): Promise<string | undefined> {
+    try {
+      return await this.#cursor(db);
+    } catch (error) {
+      if (!(error instanceof LostFeed)) throw error;
+      return undefined;
+    }
+  }
+
+  async #cursor(db: number): Promise<string> {
+    return latin1Text((await this.#link.ask(['TORC.FEED', 'CURSOR'], db)) as Uint8Array);
   }
 
   /** Reads all feeds to the present. Resolves to the reason if they cannot name all keys that have changed. */

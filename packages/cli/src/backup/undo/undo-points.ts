@@ -78,3 +78,20 @@ function pointsOf(
   const comparison = history.points.findLast(({ takenMs, previousMs }) => previousMs === 0 && takenMs > toMs);
   return { history, before, after, knownUntilMs, laterComparisonMs: comparison?.takenMs };
 }
+
+/** Rejects unless the feeds of these databases have run without interruption since the end of the window. */
+export async function requireFeedsSinceWindow(
+  link: NodeConnections,
+  archive: BackupArchive,
+  { history }: UndoPoints,
+  { toMs }: UndoWindow,
+  databases: readonly number[],
+): Promise<void> {
+  const [{ cursors }, store] = [await readPoint(archive, history.pointAt(toMs)), new FollowedStore(link, () => {})];
+  for (const db of databases) {
+    if (await retryOnTransientBackupError(() => store.hasFeedRunSince(db, cursors[db] ?? ''))) continue;
+    throw new BackupError(
+      `some keys may have been deleted again after the window, so nothing was changed: the change feed of database ${db} has been stopped or restarted since. Restore into another store, and copy the keys that you need`,
+    );
+  }
+}

@@ -24,7 +24,7 @@ import { mergePoints, type OpenPoint, openPoint, type PointReading } from '../po
 import { type EntryReader, hasExpired, isSelected, type KeySelection, selectedEntryFilter } from '../stored-state.ts';
 import { timeText } from '../times.ts';
 import { KeyList } from './key-list.ts';
-import type { UndoPoints } from './undo-points.ts';
+import { requireFeedsSinceWindow, type UndoPoints } from './undo-points.ts';
 import { type KeyEvidence, type UndoWindow, verdictOf } from './verdict.ts';
 
 const SHARES_AT_ONCE = 8;
@@ -60,6 +60,7 @@ export class UndoPlan {
   readonly #link: NodeConnections;
   readonly #before: OpenPoint;
   readonly #selection: KeySelection;
+  readonly #databasesWithRecreatedKeys = new Set<number>();
   /** A mark for each key to change, with the condition for the write. */
   #actions: ChangeRun | undefined;
 
@@ -98,6 +99,7 @@ export class UndoPlan {
     const store = await retryOnTransientBackupError(() => link.plan());
     const actions = plan.#decide(differences, store, options, points);
     plan.#actions = await ChangeRun.write(reading.scratch, readerOf(actions));
+    await requireFeedsSinceWindow(link, reading.archive, points, options, plan.#databasesThatNeedFeeds(store));
     return plan;
   }
 
@@ -133,6 +135,16 @@ export class UndoPlan {
     return { changedKeys, overtaken, problems: [...problems] };
   }
 
+  /** A standalone node or a database with siblings records the delete of a missing key only while its feed runs. */
+  #databasesThatNeedFeeds({ clusterId, databases }: BackupPlan): number[] {
+    return databases
+      .filter(
+        ({ db, conflict }) =>
+          this.#databasesWithRecreatedKeys.has(db) && (clusterId === null || conflict === 'siblings'),
+      )
+      .map(({ db }) => db);
+  }
+
   async *#decide(
     batches: AsyncIterable<Difference[]>,
     store: BackupPlan,
@@ -151,6 +163,7 @@ export class UndoPlan {
         this.lists[verdict === 'undo' ? action : verdict].add(key);
         if (verdict !== 'undo') return [];
         if (laterComparisonMs !== undefined && present.stamp === 0) throw unknownDeleteError(laterComparisonMs);
+        if (action === 'recreate') this.#databasesWithRecreatedKeys.add(key.db);
         const kind = key.existedBefore ? REPLACED_MARK_KIND : DELETED_MARK_KIND;
         return [markOf(kind, key, present.stamp, present.exists ? NO_BYTES : knownUntil)];
       });
