@@ -7,6 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { timeText } from '@torc/cli/backup/times';
 import { SimRandom } from '@torc/sim/random';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
+import { STATE_LAST_RECOVERY_POINT_MS } from '@torc/storage/state-variable-ids';
 import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import {
@@ -123,6 +124,29 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
     const { backups, ranges } = await location.history();
     assert.ok(backups.length <= 5 && ranges.length === 1, JSON.stringify([backups, ranges]));
     assert.match(await torc('verify short', 1), /recovery points are intact/);
+  });
+
+  test("unfollow stops only the follower's feeds, and a later follower misses nothing", async () => {
+    await using node = await StandaloneNode.start();
+    await using location = new FollowedLocation(join(place.folder, 'unfollowed'));
+    const { engine } = node.server.node;
+    await sendCommands(node.port, ['SELECT', '1'], ['TORC.FEED', 'START']);
+    await location.follow(node.port);
+    const [, cursor] = await sendCommands(node.port, ['SELECT', '2'], ['TORC.FEED', 'CURSOR'], ['TORC.FEED', 'START']);
+    await until('a point is reported', 60_000, async () => engine.state(STATE_LAST_RECOVERY_POINT_MS) > 0);
+    await location[Symbol.asyncDispose]();
+    assert.match(await torc('unfollow', node.port), /stopped .* database 0,3-15;.*\nkept .* database 1[,-]2,/);
+    assert.deepEqual(JSON.parse(await torc('unfollow --json', node.port)), { stopped: [], kept: [1, 2] });
+    assert.equal(engine.state(STATE_LAST_RECOVERY_POINT_MS), 0);
+    const [, page] = await sendCommands(node.port, ['SELECT', '2'], ['TORC.FEED', 'READ', replyToText(cursor)]);
+    assert.ok(Array.isArray(page));
+
+    await sendCommands(node.port, ['SET', 'unseen', '1']);
+    await location.follow(node.port);
+    await location.restore((await location.nextPoint(node.port)).timeMs, target.port);
+    assert.equal(replyToText((await sendCommands(target.port, ['GET', 'unseen']))[0]), '1');
+    assert.match(await torc('unfollow backups', node.port, 2), /takes no location/);
+    assert.match(await torc('list', node.port, 2), /missing required argument 'location'/);
   });
 
   test('an embedded store is followed', async () => {

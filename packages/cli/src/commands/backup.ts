@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import process from 'node:process';
 import { Argument, Command, InvalidArgumentError, Option } from 'commander';
 import type { BackupPlan } from '@torc/server/admin/backup-plan';
-import { parseDatabaseList } from '@torc/server/settings/database-list';
+import { databaseListText, parseDatabaseList } from '@torc/server/settings/database-list';
 import { AskError } from '@torc/server/net/ask-server';
 import { BackupArchive } from '../backup/archive.ts';
 import { BackupError } from '../backup/backup-error.ts';
@@ -18,6 +18,7 @@ import type { Addressing } from '../backup/s3/settings.ts';
 import { chooseState, openState } from '../backup/choose-state.ts';
 import { BackupFollower } from '../backup/points/follower.ts';
 import { PointHistory } from '../backup/points/history.ts';
+import { unfollow } from '../backup/points/own-feeds.ts';
 import { ScratchTarget } from '../backup/points/scratch-target.ts';
 import { findDamagedPoints } from '../backup/points/verify-points.ts';
 import { explainedTimeText, parseTime, spanText, timeText } from '../backup/times.ts';
@@ -78,6 +79,8 @@ const ACTIONS = { create, follow, list, verify, restore, undo, prune: pruneOld }
   string,
   Action
 >;
+
+type ActionName = keyof typeof ACTIONS | 'unfollow';
 
 const S3_LOCATION = /^s3:\/\//i;
 
@@ -159,10 +162,10 @@ export function backupCommand(): Command {
   const command = new Command('backup')
     .summary('back up once or continuously, restore, or undo a mistake')
     .description(
-      'Back up a node or a ring while it serves, and restore the backup into a node or a ring of any size. A backup stores only the changes since the newest one in its location, and can be restored by itself. The action follow keeps running, and adds a recovery point every few seconds. With those, undo returns the keys that changed in a window of time to their earlier state, on the running store.',
+      'Back up a node or a ring while it serves, and restore the backup into a node or a ring of any size. A backup stores only the changes since the newest one in its location, and can be restored by itself. The action follow keeps running, and adds a recovery point every few seconds. With those, undo returns the keys that changed in a window of time to their earlier state, on the running store. After the last follower has been stopped for good, unfollow stops the change feeds that it started.',
     )
-    .addArgument(new Argument('<action>').choices(Object.keys(ACTIONS)))
-    .argument('<location>', 'a directory, or s3://bucket/prefix')
+    .addArgument(new Argument('<action>').choices([...Object.keys(ACTIONS), 'unfollow']))
+    .argument('[location]', 'a directory, or s3://bucket/prefix; unfollow takes none')
     .option('--json', 'print the output as JSON', false);
   const options = actionOptions();
   for (const [option, actions] of options) {
@@ -192,26 +195,41 @@ export function backupCommand(): Command {
       'S3 credentials come from AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, a profile, or the role of the pod, container or instance. Set AWS_REGION for Amazon S3, or AWS_ENDPOINT_URL for other storage.',
     ],
   });
-  return command.action((action: keyof typeof ACTIONS, location: string, flags: BackupFlags) => {
+  return command.action((action: ActionName, location: string | undefined, flags: BackupFlags) => {
     for (const [{ long = '' }, actions] of options)
       restrictFlags(command, [long], actions.includes(action), `torc backup ${actions.join(' and ')}`);
     restrictFlags(command, ['--json'], action !== 'follow', 'the other actions');
-    restrictFlags(command, ['--s3-addressing'], S3_LOCATION.test(location), 'a location such as s3://bucket/prefix');
-    return runAndPrintExpectedErrors(() => run(ACTIONS[action], location, flags));
+    restrictFlags(
+      command,
+      ['--s3-addressing'],
+      S3_LOCATION.test(location ?? ''),
+      'a location such as s3://bucket/prefix',
+    );
+    if (action === 'unfollow') {
+      restrictFlags(command, ['--key-file'], false, 'actions with a location');
+      if (location !== undefined) command.error('error: torc backup unfollow takes no location');
+      return run(flags, (link) => stopFollowing(flags, link));
+    }
+    if (location === undefined) return command.error("error: missing required argument 'location'");
+    return run(flags, async (link) =>
+      ACTIONS[action](new BackupArchive(await withKeys(await targetAt(location, flags), flags)), flags, link),
+    );
   });
 }
 
-async function run(action: Action, location: string, flags: BackupFlags): Promise<number> {
-  const link = new NodeConnections(flags);
-  try {
-    return await action(new BackupArchive(await withKeys(await targetAt(location, flags), flags)), flags, link);
-  } catch (error) {
-    if (!(error instanceof BackupError)) throw error;
-    warn(error.message);
-    return EXIT_FAILED;
-  } finally {
-    link.close();
-  }
+function run(flags: BackupFlags, work: (link: NodeConnections) => Promise<number>): Promise<void> {
+  return runAndPrintExpectedErrors(async () => {
+    const link = new NodeConnections(flags);
+    try {
+      return await work(link);
+    } catch (error) {
+      if (!(error instanceof BackupError)) throw error;
+      warn(error.message);
+      return EXIT_FAILED;
+    } finally {
+      link.close();
+    }
+  });
 }
 
 async function targetAt(location: string, flags: BackupFlags): Promise<BackupTarget> {
@@ -260,6 +278,20 @@ async function follow(archive: BackupArchive, flags: BackupFlags, link: NodeConn
     `following into ${archive.target.location}: a recovery point every ${intervalMs / 1000}s, kept for ${spanText(keep.forMs)}`,
   );
   await follower.run();
+  report('stopped; the change feeds keep running for a restart: to end them, run torc backup unfollow');
+  return 0;
+}
+
+async function stopFollowing(flags: BackupFlags, link: NodeConnections): Promise<number> {
+  const report = await unfollow(link);
+  const { stopped, kept } = report;
+  const lines = [
+    stopped.length === 0
+      ? 'no change feed belongs to torc backup follow'
+      : `stopped the change feed of database ${databaseListText(stopped)}; a follower that still runs starts it again`,
+    ...(kept.length === 0 ? [] : [`kept the change feed of database ${databaseListText(kept)}, which a user started`]),
+  ];
+  printReport(flags, report, lines.join('\n'));
   return 0;
 }
 

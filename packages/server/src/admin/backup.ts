@@ -134,13 +134,14 @@ export const torcBackupCommand: ServerContainerCommand = {
     },
     point: {
       since: '0.7.0',
-      summary: 'Records on this node that the state of this many ms ago can be restored from a recovery point.',
+      summary:
+        'Records on this node that the state of this many ms ago can be restored from a recovery point, or with -1 that following has ended.',
       syntax: 'age:integer [cluster-id]',
       run(call): void {
-        const [ageMs = -1, nowMs] = [call.integer(2), Math.floor(call.node.wallMs())];
-        if (ageMs < 0 || ageMs > nowMs) return call.reply.error(SYNTAX_ERROR);
+        const [ageMs = Infinity, nowMs] = [call.integer(2), Math.floor(call.node.wallMs())];
+        if (ageMs < -1 || ageMs > nowMs) return call.reply.error(SYNTAX_ERROR);
         requireCluster(call, 3);
-        setState(call, STATE_LAST_RECOVERY_POINT_MS, nowMs - ageMs);
+        setState(call, STATE_LAST_RECOVERY_POINT_MS, ageMs === -1 ? 0 : nowMs - ageMs);
         call.reply.ok();
       },
     },

@@ -21,6 +21,7 @@ import type { EntryReader } from '../stored-state.ts';
 import { readUsersAndLibraries } from '../users-and-libraries.ts';
 import { compareKeys, type PlacedKey, placeOfKey } from './key-cursor.ts';
 import { type EntryChunks, mergeChanges, readerOf } from './merge.ts';
+import { startFeed } from './own-feeds.ts';
 import type { PointHeader } from './point-file.ts';
 
 const PAGE_KEYS = 10_000;
@@ -66,17 +67,18 @@ export class FollowedStore {
 
   /** Starts the feeds that are off, and returns their cursors for the present. */
   async cursors({ databases }: BackupPlan): Promise<FeedCursors> {
-    const link = this.#link;
     const started: number[] = [];
     const cursors = await inParallel(databases, DATABASES_AT_ONCE, async ({ db }) => {
       const running = await this.#cursorIfRunning(db);
       if (running !== undefined) return [db, running] as const;
-      await link.ask(['TORC.FEED', 'START'], db);
+      await startFeed(this.#link, db);
       started.push(db);
       return [db, await this.#cursor(db)] as const;
     });
     if (started.length > 0)
-      this.#note(`started the change feed of database ${databaseListText(started.sort((a, b) => a - b))}`);
+      this.#note(
+        `started the change feed of database ${databaseListText(started.sort((a, b) => a - b))}, which runs until torc backup unfollow`,
+      );
     return Object.fromEntries(cursors);
   }
 
