@@ -4,6 +4,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { after, before, describe, test } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { type ListedPoint, pointFileName } from '@torc/cli/backup/points/point-file';
 import { timeText } from '@torc/cli/backup/times';
 import { SimRandom } from '@torc/sim/random';
 import { ScanBlockSource } from '@torc/storage/read/scan-block-source';
@@ -124,6 +125,20 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
     const { backups, ranges } = await location.history();
     assert.ok(backups.length <= 5 && ranges.length === 1, JSON.stringify([backups, ranges]));
     assert.match(await torc('verify short', 1), /recovery points are intact/);
+  });
+
+  test('verify states the time up to which it has verified, which shows a deleted newest point', async () => {
+    await using node = await StandaloneNode.start();
+    await using location = new FollowedLocation(join(place.folder, 'truncated'));
+    await location.follow(node.port);
+    await location.nextPoint(node.port);
+    await location[Symbol.asyncDispose]();
+    const { points } = await location.history();
+    const [previous, newest] = points.slice(-2) as [ListedPoint, ListedPoint];
+    assert.match(await torc('verify truncated', 1), new RegExp(`^verified up to ${timeText(newest.timeMs)} `, 'm'));
+    await location.archive.target.delete(pointFileName(newest));
+    const report = JSON.parse(await torc('verify truncated --json', 1)) as { verifiedUntilMs: number };
+    assert.equal(report.verifiedUntilMs, previous.timeMs);
   });
 
   test("unfollow stops only the follower's feeds, and a later follower misses nothing", async () => {

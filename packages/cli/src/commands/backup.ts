@@ -325,7 +325,17 @@ async function verify(archive: BackupArchive, flags: BackupFlags): Promise<numbe
     const count = countWithNounText(history.restorable.length, 'point');
     verdicts.push(`the recovery points are ${found.length === 0 ? `intact: ${count}` : 'damaged'}`);
   }
-  printReport(flags, { ...summary, problems: [...problems] }, [...problems, ...verdicts].join('\n'));
+  // No file names the newest point, so only this time can show that it has been deleted.
+  const verifiedUntilMs = Math.max(
+    manifest.point?.timeMs ?? manifest.startedMs,
+    history?.restorable.at(-1)?.timeMs ?? 0,
+  );
+  if (history !== undefined && (history.points.length > 0 || manifest.point !== undefined)) {
+    const time = explainedTimeText(verifiedUntilMs, Date.now());
+    verdicts.push(`verified up to ${time}: the location has no later change that can be restored`);
+  }
+  const report = { ...summary, verifiedUntilMs, problems: [...problems] };
+  printReport(flags, report, [...problems, ...verdicts].join('\n'));
   return problems.size === 0 ? 0 : EXIT_FAILED;
 }
 
