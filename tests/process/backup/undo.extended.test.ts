@@ -6,8 +6,12 @@ import { join } from 'node:path';
 import { test, type TestContext } from 'node:test';
 import { setTimeout as sleep } from 'node:timers/promises';
 import type { ConflictRule } from '@torc/base/record/visibility';
+import { TransientBackupError } from '@torc/cli/backup/backup-error';
 import { NodeConnections } from '@torc/cli/backup/node-connections';
 import { ScratchTarget } from '@torc/cli/backup/points/scratch-target';
+import { BackupRestorer } from '@torc/cli/backup/restore';
+import { stateOfBackup } from '@torc/cli/backup/stored-state';
+import { restoreReportText } from '@torc/cli/backup/summary';
 import { type UndoOptions, UndoPlan } from '@torc/cli/backup/undo/undo';
 import { findUndoPoints } from '@torc/cli/backup/undo/undo-points';
 import type { UndoWindow } from '@torc/cli/backup/undo/verdict';
@@ -194,4 +198,36 @@ test('an undo refuses another store', async (context) => {
   const store = await followedNode(context);
   await using other = await StandaloneNode.start();
   await assert.rejects(store.plan(await store.mistake(['DEL', 'hash']), linkTo(other.port)), /are of another store/);
+});
+
+test('keys that are sent again after a lost reply count neither as kept nor as overtaken', async (context) => {
+  const store = await followedNode(context);
+  const linkThatLosesOneReply = (): NodeConnections => {
+    const link = linkTo(store.node.port);
+    context.after(() => link.close());
+    const ask = link.ask.bind(link);
+    let isLost = false;
+    context.mock.method(link, 'ask', async (...args: Parameters<typeof ask>) => {
+      const reply = await ask(...args);
+      if (args[0][1] !== 'RESTORE' || isLost) return reply;
+      isLost = true;
+      throw new TransientBackupError('the reply was lost');
+    });
+    return link;
+  };
+  const window = { db: 0, ...(await store.mistake(['DEL', 'string:0', 'string:1'])) };
+  const result = await (await store.plan(window, linkThatLosesOneReply())).apply(() => {});
+  assert.deepEqual([result.changedKeys, result.overtaken.count, result.uncertain.count], [0, 0, 2]);
+
+  await store.run(['FLUSHDB']);
+  const { archive } = store.location;
+  const state = stateOfBackup(archive, await archive.choose((await archive.folders())[0]?.id));
+  const options = { databases: [0, 1], existing: 'keep', keepsLayouts: true } as const;
+  const report = await new BackupRestorer(linkThatLosesOneReply(), state, options).write(() => {});
+  assert.deepEqual([report.keptKeys, report.keys], [1, store.original.size]);
+  assert.match(
+    restoreReportText('it', report, false),
+    /kept 1 existing key, wrote or kept \d+ keys? whose reply was lost/,
+  );
+  assertSameContents(await readAllKeys(store.node.port), store.original);
 });

@@ -32,8 +32,11 @@ import {
 
 const ARGUMENT_BYTES: number = 512 * 1024;
 
-/** `kept` means that the target's own value stays, and `expired` that the stored one is past its time. */
-export type KeyOutcome = 'written' | 'kept' | 'expired';
+/**
+ * `kept` means that the target's own value stays, and `expired` that the stored one is past its time. An `uncertain`
+ * key was left alone when it was sent again, so it was either kept, or written by the request whose reply was lost.
+ */
+export type KeyOutcome = 'written' | 'kept' | 'uncertain' | 'expired';
 
 export interface RestoreJob extends KeySelection {
   readonly link: NodeConnections;
@@ -51,6 +54,8 @@ export class PartitionRestorer {
   readonly #share: Pick<StoredShare, 'open'>;
   /** The number of entries up to the end of the last acknowledged key. */
   #safeCount = 0;
+  /** The number of keys after those that a request without a reply may have written. */
+  #unansweredKeyCount = 0;
   #reportedBytes = 0;
   #batch = new ByteWriter();
   #batchEntries = 0;
@@ -139,11 +144,16 @@ export class PartitionRestorer {
     if (this.#batchEntries === 0) return;
     const request = this.#requestFor(this.#batch.written);
     const isFull = (error: unknown): boolean => error instanceof FullBudget;
+    const resentCount = this.#unansweredKeyCount;
+    this.#unansweredKeyCount = Math.max(resentCount, this.#batchKeys.length);
     const reply = await retry(RETRY_POLICIES.fullBudget, isFull, () => this.#job.link.ask(request));
+    this.#unansweredKeyCount -= this.#batchKeys.length;
     const [token, keptKeys] = Array.isArray(reply) ? (reply as [number, number[]]) : [Number(reply), []];
     const [kept, nowMs] = [new Set(keptKeys), Date.now()];
-    for (const [index, entry] of this.#batchKeys.entries())
-      this.#job.onKey(entry, kept.has(index) ? 'kept' : hasExpired(entry, nowMs) ? 'expired' : 'written');
+    for (const [index, entry] of this.#batchKeys.entries()) {
+      if (kept.has(index)) this.#job.onKey(entry, index < resentCount ? 'uncertain' : 'kept');
+      else this.#job.onKey(entry, hasExpired(entry, nowMs) ? 'expired' : 'written');
+    }
     this.#clearBatch();
     if (this.#mark !== undefined) this.#batch.raw(this.#mark.bytes);
     if (this.#owner === undefined) return;

@@ -43,12 +43,14 @@ export interface RestoreOptions {
 export interface RestoreReport {
   /** The backup that was restored, or that the recovery point builds on. */
   readonly id: string;
-  /** The selected keys of the backup: the sum of the next three. */
+  /** The selected keys of the backup: the sum of the next four. */
   readonly keys: number;
   /** Null, like `keptKeys`, if a node of release 0.6 may have kept keys. */
   readonly writtenKeys: number | null;
   /** The keys that the target already had, and that were not changed. */
   readonly keptKeys: number | null;
+  /** The keys that were either written or kept. Their request was repeated, because its reply had been lost. */
+  readonly uncertainKeys: number;
   readonly expiredKeys: number;
   /** The parts of the target that differ from the backup, and were not changed. */
   readonly kept: { layouts: readonly number[] } & Record<'indexes' | 'libraries' | 'users', readonly string[]>;
@@ -110,7 +112,7 @@ export class BackupRestorer {
     const plan = await this.check();
     const keepsExisting = this.#options.existing === 'keep';
     if (keepsExisting) requireCurrentRelease(plan, '--dry-run with --resume');
-    const counts = { written: 0, kept: 0, expired: 0 };
+    const counts = { written: 0, kept: 0, uncertain: 0, expired: 0 };
     await this.#readSelected(onDone, async (entries) => {
       const keys = entries.filter(({ kind }) => isLastBackupEntryOfKey(kind));
       const [writes, nowMs] = [keepsExisting ? await readLastWrites(this.#link, plan, keys) : [], Date.now()];
@@ -134,7 +136,7 @@ export class BackupRestorer {
     const budgets = await BudgetWatch.start({ ask: () => link.budgets(), note: (line) => notes.push(line), replaces });
     // The target's key counts are estimates, so even a target that seems empty keeps any key that it has.
     const mode = replaces ? 'replace' : plan.hasRecoveryCommands === true ? 'add' : 'keep';
-    const counts = { written: 0, kept: 0, expired: 0 };
+    const counts = { written: 0, kept: 0, uncertain: 0, expired: 0 };
     const onKey: RestoreJob['onKey'] = (_, outcome) => void (counts[outcome] += 1);
     const job: RestoreJob = { link, ...this.#selection, mode, problems, onDone, onKey };
     const kept: RestoreReport['kept'] = { layouts, indexes: [], libraries: [], users: [] };
@@ -280,6 +282,8 @@ export class BackupRestorer {
   }
 }
 
-function countsReport({ written, kept, expired }: KeyCounts): Pick<RestoreReport, 'keys' | `${KeyOutcome}Keys`> {
-  return { keys: written + kept + expired, writtenKeys: written, keptKeys: kept, expiredKeys: expired };
+function countsReport(counts: KeyCounts): Pick<RestoreReport, 'keys' | `${KeyOutcome}Keys`> {
+  const { written, kept, uncertain, expired } = counts;
+  const keys = written + kept + uncertain + expired;
+  return { keys, writtenKeys: written, keptKeys: kept, uncertainKeys: uncertain, expiredKeys: expired };
 }

@@ -108,7 +108,7 @@ export function coveredRangesText(ranges: readonly CoveredRange[], pendingCount:
 
 /** `name` is that of the restored state. */
 export function restoreReportText(name: string, report: RestoreReport, isDryRun: boolean): string {
-  const { keys, writtenKeys, keptKeys, expiredKeys, addedUsers, omittedUsers, problems } = report;
+  const { keys, writtenKeys, keptKeys, uncertainKeys, expiredKeys, addedUsers, omittedUsers, problems } = report;
   const [restored, wrote, kept, added, skipped] = isDryRun
     ? ['would restore', 'write', 'keep', 'would add', 'skip']
     : ['restored', 'wrote', 'kept', 'added', 'skipped'];
@@ -117,6 +117,7 @@ export function restoreReportText(name: string, report: RestoreReport, isDryRun:
       ? `wrote or kept ${countWithNounText(keys - expiredKeys, 'key')}`
       : `${wrote} ${countWithNounText(writtenKeys, 'key')}`,
     ...(keptKeys ? [`${kept} ${countWithNounText(keptKeys, 'existing key')}`] : []),
+    ...(uncertainKeys > 0 ? [`wrote or kept ${countWithNounText(uncertainKeys, 'key')} whose reply was lost`] : []),
     ...(expiredKeys > 0 ? [`${skipped} ${countWithNounText(expiredKeys, 'expired key')}`] : []),
   ];
   const own = Object.entries(report.kept).filter(([, names]) => names.length > 0);

@@ -23,8 +23,14 @@ export interface UndoReport extends UndoWindow {
   readonly since: ListedKeys;
   /** The keys that are left alone, because their last write lies between the point and the window. */
   readonly earlier: ListedKeys;
-  /** Null if the plan was not applied. `overtaken` has the planned keys that were written meanwhile, and left alone. */
-  readonly result: { readonly changedKeys: number; readonly overtaken: ListedKeys } | null;
+  /** Null if the plan was not applied. */
+  readonly result: {
+    readonly changedKeys: number;
+    /** The planned keys that were written meanwhile, and left alone. */
+    readonly overtaken: ListedKeys;
+    /** The planned keys that were either changed or overtaken. The reply to their first request was lost. */
+    readonly uncertain: ListedKeys;
+  } | null;
 }
 
 export function undoReportOf(
@@ -42,7 +48,10 @@ export function undoReportOf(
     delete: lists.delete.listed,
     since: lists.since.listed,
     earlier: lists.earlier.listed,
-    result: result === undefined ? null : { changedKeys: result.changedKeys, overtaken: result.overtaken.listed },
+    result:
+      result === undefined
+        ? null
+        : { changedKeys: result.changedKeys, overtaken: result.overtaken.listed, uncertain: result.uncertain.listed },
   };
 }
 
@@ -57,10 +66,11 @@ export function undoPlanText(pointMs: number, lists: UndoLists, nowMs: number): 
   ].join('\n');
 }
 
-export function undoResultText({ changedKeys, overtaken }: UndoResult): string {
+export function undoResultText({ changedKeys, overtaken, uncertain }: UndoResult): string {
   return [
     `returned ${countWithNounText(changedKeys, 'key')} to the earlier state`,
     ...listLines('left', overtaken, 'that may have been written during the undo', EXAMPLES.leftAlone),
+    ...listLines('returned or left', uncertain, 'whose reply was lost', EXAMPLES.leftAlone),
   ].join('\n');
 }
 

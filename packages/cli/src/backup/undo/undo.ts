@@ -42,6 +42,8 @@ export interface UndoResult {
   readonly changedKeys: number;
   /** The planned keys that were written after the plan, and stay as they are. */
   readonly overtaken: KeyList;
+  /** The planned keys that were either changed or overtaken. The reply to their first request was lost. */
+  readonly uncertain: KeyList;
   readonly problems: readonly string[];
 }
 
@@ -110,7 +112,7 @@ export class UndoPlan {
   /** `onDone` receives the sizes of the entries that have been dealt with. */
   async apply(onDone: (sizeBytes: number) => void): Promise<UndoResult> {
     const [link, actions] = [this.#link, this.#actions as ChangeRun];
-    const [overtaken, problems] = [new KeyList(), new Set<string>()];
+    const [overtaken, uncertain, problems] = [new KeyList(), new KeyList(), new Set<string>()];
     let changedKeys = 0;
     const job: RestoreJob = {
       link,
@@ -120,6 +122,7 @@ export class UndoPlan {
       onDone,
       onKey(entry, outcome): void {
         if (outcome === 'kept') overtaken.add(entry);
+        else if (outcome === 'uncertain') uncertain.add(entry);
         else changedKeys += 1;
       },
     };
@@ -129,10 +132,10 @@ export class UndoPlan {
       return new PartitionRestorer(job, { open }).run(store);
     });
     // After a purge or a flush, the leader cannot tell whether a key without a record has been written.
-    const writes = await readLastWrites(link, store, overtaken.names);
+    const writes = await readLastWrites(link, store, [...overtaken.names, ...uncertain.names]);
     if (writes.some(({ stamp }) => stamp === 0))
       problems.add('the undo is incomplete: it left keys alone that may not have been written, so run it again');
-    return { changedKeys, overtaken, problems: [...problems] };
+    return { changedKeys, overtaken, uncertain, problems: [...problems] };
   }
 
   /** A standalone node or a database with siblings records the delete of a missing key only while its feed runs. */
