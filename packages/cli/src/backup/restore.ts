@@ -5,7 +5,8 @@ import { isLastBackupEntryOfKey } from '@torc/server/backup/entry';
 import type { DatabaseStatus } from '@torc/server/status';
 import { BudgetWatch } from '../budget/budget-watch.ts';
 import { LoadSize } from '../budget/load-size.ts';
-import { sendAdminCommandForJson } from '../membership-changes/ask-changes.ts';
+import { waitForShardingLayoutChanges } from '../layout/wait-for-layouts.ts';
+import { MembershipChangePoller, sendAdminCommandForJson } from '../membership-changes/ask-changes.ts';
 import { restoreFunctionLibraries, restoreUsers } from './users-and-libraries.ts';
 import { BackupError, FullBudget } from './backup-error.ts';
 import { inParallel } from './in-parallel.ts';
@@ -264,21 +265,27 @@ export class BackupRestorer {
     const occupied = this.#occupied(plan);
     const changing = differing.filter(({ db }) => !this.#options.keepsLayouts && !occupied.includes(db));
     for (const layout of ['sharded', 'unsharded']) {
-      const list = changing.flatMap((one) => (one.layout === layout ? [one.db] : [])).join();
-      if (list === '') continue;
-      const result = await sendAdminCommandForJson<readonly DatabaseStatus[]>(
-        this.#link.endpoint,
-        'TORC.DB',
-        'LAYOUT',
-        list,
-        layout,
-      );
-      if (!('refused' in result)) continue;
+      const databases = changing.flatMap((one) => (one.layout === layout ? [one.db] : []));
+      const problem = databases.length === 0 ? undefined : await this.#changeLayout(databases, layout);
+      if (problem === undefined) continue;
       throw new BackupError(
-        `cannot make database ${list} ${layout}: ${result.message}\nTry again, or use --keep-layouts`,
+        `cannot make database ${databases.join()} ${layout}: ${problem}\nTry again, or use --keep-layouts`,
       );
     }
     return differing.filter((one) => !changing.includes(one)).map(({ db }) => db);
+  }
+
+  /** Resolves when the change has ended, to the reason if it has failed. The node itself waits only briefly. */
+  async #changeLayout(databases: readonly number[], layout: string): Promise<string | undefined> {
+    const link = this.#link;
+    const words = ['TORC.DB', 'LAYOUT', databases.join(), layout];
+    const begun = await sendAdminCommandForJson<readonly DatabaseStatus[]>(link.endpoint, ...words);
+    if ('refused' in begun) return begun.message;
+    const poller = new MembershipChangePoller(link.endpoint);
+    const all = await waitForShardingLayoutChanges(poller, begun, databases, () => link.throwIfCancelled());
+    return all.some((one) => databases.includes(one.db) && one.layout !== layout)
+      ? 'the change was cancelled'
+      : undefined;
   }
 }
 

@@ -21,10 +21,15 @@ export async function waitForShardingLayoutChanges(
   list: MembershipChangePoller,
   first: readonly DatabaseStatus[],
   followed: readonly number[],
+  throwIfCancelled: () => void = () => {},
 ): Promise<readonly DatabaseStatus[]> {
   const progressOf = (all: readonly DatabaseStatus[]): string | undefined =>
     pendingShardingLayoutChangeLines(all.filter(({ db }) => followed.includes(db)))[0];
   if (progressOf(first) === undefined) return first;
   await list.discoverMembers();
-  return followChange(first, { advice: 'Use torc db to see its progress.', progressOf, poll: () => list.databases() });
+  const poll = (): Promise<readonly DatabaseStatus[]> => {
+    throwIfCancelled();
+    return list.databases();
+  };
+  return followChange(first, { advice: 'Use torc db to see its progress.', progressOf, poll });
 }
