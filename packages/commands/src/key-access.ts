@@ -177,7 +177,7 @@ export function deleteKey(call: Call, arg: number): boolean {
  * Call when a command would have deleted any value of the key, but has found none. On a ring, an older write may still
  * be on its way as a hint, so the deletion is recorded. On a standalone node or with siblings, only a change feed needs
  * that, so that the undo of an earlier delete leaves the key absent. The reserve of a full standalone node is for
- * commands that free space, so it refuses a command that writes nothing else.
+ * commands that free space, so it refuses a command that writes little else.
  */
 export function deleteMissingKey(call: Call, arg: number): void {
   const { args, db, keyspace, node } = call;
@@ -187,7 +187,7 @@ export function deleteMissingKey(call: Call, arg: number): void {
   if (end - start > node.limits.keyBytes || node.probe.planted('missing-key-not-deleted')) return;
   if (node.keepsSiblings(db) && !node.feeds.has(db) && !isFlushCutoffKey(args.bytes, start, end)) return;
   if (isStandalone && node.engine.isFull) {
-    if (keyspace.isAtomic) keyspace.refuseIfOnlyAbsences();
+    if (keyspace.isAtomic) keyspace.limitAbsences();
     else node.engine.admit(false);
   }
   if (!keyspace.recordAbsence(db, args.bytes, start, end)) return;

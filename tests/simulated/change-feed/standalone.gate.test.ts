@@ -149,7 +149,7 @@ test('on a full disk, the delete of a missing key is named if its command frees 
   reader.world.fill(0);
   assert.match(await reader.ask(`SET large ${'x'.repeat(1 << 20)}`), /DISKFULL/);
   const many = Array.from({ length: 5000 }, (_, at) => `m${at}`).join(' ');
-  for (const commands of [['DEL x'], ['DEL x y'], [`DEL ${many}`], ['GETDEL x'], ['MULTI', 'DEL x', 'EXEC']])
+  for (const commands of [['DEL x'], ['DEL x y'], [`DEL a ${many}`], ['GETDEL x'], ['MULTI', 'DEL x', 'EXEC']])
     assert.match(await reader.ask(...commands), /DISKFULL/, commands[0]?.slice(0, 20));
   assert.equal(await reader.read(), '1');
   for (const commands of [['DEL a'], ['DEL x b'], ['MULTI', 'DEL y', 'DEL c', 'EXEC'], ['SELECT 1', 'DEL x']])

@@ -62,7 +62,7 @@ export interface WriteBufferingRecordAccess extends RecordReadWriteAccess {
   readonly size: number;
   readonly keyChanges?: BufferedKeyExistenceChanges;
   newCollection?(key: EngineKey, template: EmptyCollectionTemplate): Collection;
-  refuseIfOnlyAbsences?(): void;
+  limitAbsences?(): void;
   truncate(size: number): void;
   apply(): void;
 }
@@ -349,8 +349,8 @@ export class Keyspace {
     return true;
   }
 
-  /** Makes the transaction fail on a full disk if all its writes turn out to be those of `recordAbsence`. */
-  refuseIfOnlyAbsences(): void {
-    this.#writeSet?.refuseIfOnlyAbsences?.();
+  /** Makes the transaction fail on a full disk if nearly all its writes turn out to be those of `recordAbsence`. */
+  limitAbsences(): void {
+    this.#writeSet?.limitAbsences?.();
   }
 }

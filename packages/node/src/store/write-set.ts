@@ -100,6 +100,9 @@ const NO_WRITES: WriteSetTotals = { logBytes: 0, highest: 0 };
 
 const NO_PAGES = [] as const;
 
+/** On a full disk, each write that frees space pays for this many tombstones of missing keys. */
+const MAX_ABSENCES_PER_WRITE = 16;
+
 /** The approximate size of a decoded record without its values. */
 const RECORD_OBJECT_BYTES = 256;
 
@@ -124,7 +127,7 @@ export class WriteSet implements PageReader, PageEditor {
   #keyChanges: BufferedKeyExistenceChanges | undefined;
   #editsOldHead = false;
   #hasBorrowed = false;
-  #refusesOnlyAbsences = false;
+  #limitsAbsences = false;
   readonly #store: RecordStore;
   readonly #source: WriteSetSource;
   #writes: PendingWrite[] = [];
@@ -430,8 +433,8 @@ export class WriteSet implements PageReader, PageEditor {
     this.#store.prepare();
   }
 
-  refuseIfOnlyAbsences(): void {
-    this.#refusesOnlyAbsences = true;
+  limitAbsences(): void {
+    this.#limitsAbsences = true;
   }
 
   /** Drops the writes after a savepoint. */
@@ -484,8 +487,7 @@ export class WriteSet implements PageReader, PageEditor {
     if (this.size === 0) return;
     const totals = this.#writes.at(-1) ?? NO_WRITES;
     const pages = this.#pages?.all;
-    if (this.#refusesOnlyAbsences && this.#writes.every((write) => this.#versionOf(write).isAbsence))
-      store.admission.requireFreeSpace();
+    if (this.#limitsAbsences && this.#hasTooManyAbsences()) store.admission.requireFreeSpace();
     if (this.#journal.end > 0) store.running.requireRoom(this.#logBytes());
     store.warnOfStall(this.#logBytes());
     // A head whose patch is given up uses two timestamps.
@@ -519,6 +521,12 @@ export class WriteSet implements PageReader, PageEditor {
 
   finalPages(): readonly PageWrite[] {
     return this.#pages?.all.filter(({ isReplaced }) => !isReplaced) ?? NO_PAGES;
+  }
+
+  /** The tombstone of an expired value frees space like any other delete. */
+  #hasTooManyAbsences(): boolean {
+    const { length } = this.#writes.filter((write) => write.expired === undefined && this.#versionOf(write).isAbsence);
+    return length > MAX_ABSENCES_PER_WRITE * (this.#writes.length - length);
   }
 
   /** Injects the planted bugs that separate heads from their pages. */
