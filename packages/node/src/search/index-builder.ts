@@ -70,7 +70,9 @@ export class IndexBuilder {
 
   begin(): void {
     this.#state = 'idle';
-    if (this.#usedDatabases().length > 0 || this.isInDoubt) this.wakeLater();
+    const { buckets, engine } = this.#parts.deps;
+    const hasTermFiles = buckets.some(({ db }) => engine.parts.keyIndex.has(rowBucketOf(db)));
+    if (this.#usedDatabases().length > 0 || this.isInDoubt || hasTermFiles) this.wakeLater();
   }
 
   /** Starts to listen to writes, and schedules a round. It may be called in the middle of a write. */

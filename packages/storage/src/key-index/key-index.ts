@@ -145,7 +145,10 @@ export class KeyIndex {
     const index = this.#databases.get(db);
     if (index === undefined) return;
     this.#databases.delete(db);
-    this.#delete(index, [...index.files.keys()]);
+    // A discarded file is not open, and an open file's table may have left the current version.
+    this.#delete(index, [
+      ...new Set([...index.files.keys(), ...this.#tablesOf(index).map(({ table }) => table.number)]),
+    ]);
     this.onResized();
   }
 
@@ -269,10 +272,12 @@ export class KeyIndex {
     const settings = tableSettingsOf(this.#context, false);
     const job: NameFileJob = { table: meta.number, db: index.db, holes, pace, settings, sortBytes: this.#sortBytes };
     const noRoom = (): DiskError => new DiskError('full', nameFileName(job), 'there is no room for the key index');
+    const isStopped = (): boolean => this.#databases.get(index.db) !== index;
     const run = async (): Promise<void> => {
+      if (isStopped()) return;
       if (!this.#hasRoomFor(maxFileBytesOf(index, meta))) throw noRoom();
       const id = await control.run<TableFileId>('names', job);
-      if (!isFull() && this.#databases.get(index.db) === index) return this.#open(index, id);
+      if (!isFull() && !isStopped()) return this.#open(index, id);
       this.#delete(index, [meta.number]);
       if (isFull()) throw noRoom();
     };
