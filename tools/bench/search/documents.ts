@@ -27,7 +27,7 @@ interface Finder<Answer> {
 
 export function measureDocuments(run: SearchRun): Promise<void> {
   const { options } = run;
-  const overResp = (port: number, report: Report): Promise<void> => measureOverResp(port, options, report);
+  const overResp = (port: number, report: Report): Promise<void> => measureOverResp(port, run, report);
   return run.compare(`${options.documents} documents`, options.memoryMiB, {
     torc: overResp,
     kvrocks: overResp,
@@ -45,6 +45,7 @@ export function measureText(run: SearchRun): Promise<void> {
       await createIndex(client, `${INDEX} body TEXT`);
       while (replyToText(await client.command('FT.SEARCH', 'docs', 'absent')).includes('being built')) await sleep(10);
       report('a build', rateResult(documents, performance.now() - beganMs));
+      await run.settle();
       const time = (draw: (random: () => number) => string[]): Promise<Result> =>
         timeSearches(seconds, { draw, send: (words) => ftSearch(client, 'docs', ...words) });
       report('one word, ranked', await time((random) => [`w${below(VOCABULARY, random)}`]));
@@ -53,11 +54,13 @@ export function measureText(run: SearchRun): Promise<void> {
   });
 }
 
-async function measureOverResp(port: number, options: SearchOptions, report: Report): Promise<void> {
+async function measureOverResp(port: number, run: SearchRun, report: Report): Promise<void> {
+  const { options } = run;
   using client = await RawRespClient.connect(port);
   // Kvrocks has no TEXT, and returns only the fields of the schema.
   await createIndex(client, `${INDEX} body TAG NOINDEX`);
   report('indexed writes', await writeHashes(port, options.documents));
+  await run.settle();
   const find = (query: string): Promise<Reply[]> => ftSearch(client, 'docs', query, 'LIMIT', '0', String(HITS));
   await measureSearches(options, report, {
     byTeam: (team) => find(`@team:{${team}}`),

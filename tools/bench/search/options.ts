@@ -6,7 +6,8 @@ import { KVROCKS_FLAG, outputFlags, quickFlag, secondsFlag, subsetFlag, TORC_FLA
 const PARTS = {
   documents: 'all servers: writes with two tags and a number indexed, and searches for 20 whole documents',
   text: 'Torc: writes without an index, the build of one that also has ten words, and ranked and sorted searches',
-  vectors: 'Torc and pgvector: the exact ten nearest vectors of 1,536 dimensions, by cosine distance',
+  vectors:
+    'Torc and pgvector: the exact ten nearest vectors of 1,536 dimensions, by cosine; pgvector uses several cores',
   langgraph: "Torc and PostgreSQL: LangGraph's checkpointer, with ten times --langgraph-memory in saved states",
 } as const;
 

@@ -4,6 +4,7 @@
  */
 import { rmSync } from 'node:fs';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 import postgres, { type Sql } from 'postgres';
 import { findPostgres, startPostgres } from '../contenders/postgres.ts';
 import { startKvrocks } from '../contenders/redis.ts';
@@ -11,11 +12,14 @@ import { findServer, redisPrograms } from '../contenders/redis-programs.ts';
 import { startTorc } from '../contenders/torc.ts';
 import { readMetrics, readResidentBytes } from '../counters.ts';
 import { mainFileOf } from '../ring.ts';
-import { freePort, type ServerProcess } from '../server-process.ts';
+import { freePort, type ServerProcess, totalCpuMs } from '../server-process.ts';
 import { mebibytesText } from '../text.ts';
 import type { SearchOptions } from './options.ts';
 import type { Report } from './result.ts';
 import { WRITERS } from './writes.ts';
+
+/** A server is idle if it uses less than `cpuMs` in `intervalMs`. */
+const IDLE = { cpuMs: 100, intervalMs: 1000, maxWaitMs: 120_000 };
 
 type ServerName = SearchOptions['servers'][number];
 
@@ -32,6 +36,7 @@ export class SearchRun {
   /** The versions of the chosen servers that are installed. */
   readonly software: Map<ServerName, string> = new Map();
   readonly #folder: string;
+  #running: ServerProcess[] = [];
 
   constructor(options: SearchOptions, dataRoot: string) {
     this.options = options;
@@ -63,6 +68,15 @@ export class SearchRun {
     }
   }
 
+  /** Waits for the flushes and merges that a load has left to the running server. */
+  async settle(): Promise<void> {
+    for (let waitedMs = 0; waitedMs < IDLE.maxWaitMs; waitedMs += IDLE.intervalMs) {
+      const beganCpuMs = totalCpuMs(this.#running);
+      await sleep(IDLE.intervalMs);
+      if (totalCpuMs(this.#running) - beganCpuMs < IDLE.cpuMs) return;
+    }
+  }
+
   async #onTorc(memoryMiB: number, measure: Measurements['torc'], report: Report): Promise<void> {
     const metricsPort = await freePort();
     const flags = ['--memory', `${memoryMiB}mb`, '--metrics-port', String(metricsPort)];
@@ -86,6 +100,7 @@ export class SearchRun {
   }
 
   #temporary<Server extends ServerProcess>(server: Server): Server & AsyncDisposable {
+    this.#running = [server];
     const remove = async (): Promise<void> => {
       await server.stop();
       rmSync(this.#folder, { recursive: true, maxRetries: 5 });

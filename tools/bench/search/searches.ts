@@ -6,7 +6,7 @@ import { type Reply, replyToText } from '@torc/testkit/clients/reply-reader';
 import { latencyResult, type Result } from './result.ts';
 
 const MIN_SEARCHES = 10;
-const QUERY_SEED = -1;
+export const QUERY_SEED = -1;
 
 /** Only `send` is timed. */
 export interface Search<Query, Answer> {

@@ -6,7 +6,7 @@ import { RawRespClient } from '@torc/testkit/clients/raw-client';
 import { replyToText } from '@torc/testkit/clients/reply-reader';
 import { INSTALL_POSTGRES } from '../contenders/postgres.ts';
 import type { SearchRun } from './search-run.ts';
-import { createIndex, ftSearch, timeSearches } from './searches.ts';
+import { createIndex, ftSearch, QUERY_SEED, timeSearches } from './searches.ts';
 import { timeRespWrites } from './writes.ts';
 
 const DIMENSIONS = 1536;
@@ -20,8 +20,9 @@ export async function measureVectors(run: SearchRun): Promise<void> {
 
 function compareAmong(run: SearchRun, count: number): Promise<void> {
   const { memoryMiB, seconds } = run.options;
-  // The first answer to each query, which the other server must repeat. Rounding may reorder two close neighbours.
-  const answers: string[][] = [];
+  // The first answer is computed here, and each later one must be repeated by the other server. Rounding may reorder
+  // two close neighbours.
+  const answers = [nearestKeys(vectorOf(seededRandom(QUERY_SEED)), count).toSorted()];
   const checkKeys = (keys: readonly string[], turn: number): void => {
     assert.equal(keys.length, NEIGHBOURS);
     assert.deepEqual(keys.toSorted(), (answers[turn] ??= keys.toSorted()));
@@ -31,6 +32,7 @@ function compareAmong(run: SearchRun, count: number): Promise<void> {
       using client = await RawRespClient.connect(port);
       await createIndex(client, INDEX);
       await timeRespWrites(port, count, (n) => ['HSET', `vec:${n}`, 'v', bytesOf(vectorOf(seededRandom(n)))]);
+      await run.settle();
       const result = await timeSearches(seconds, {
         draw: (random) => bytesOf(vectorOf(random)),
         send: (vector) => ftSearch(client, ...NEAREST, vector),
@@ -62,6 +64,16 @@ function compareAmong(run: SearchRun, count: number): Promise<void> {
       report('the ten nearest', result);
     },
   });
+}
+
+function nearestKeys(query: Float32Array, count: number): string[] {
+  const product = (a: Float32Array, b: Float32Array): number => a.reduce((sum, x, at) => sum + x * (b[at] ?? 0), 0);
+  const similarities = Array.from({ length: count }, (_, n) => {
+    const vector = vectorOf(seededRandom(n));
+    return { key: `vec:${n}`, similarity: product(query, vector) / Math.sqrt(product(vector, vector)) };
+  });
+  similarities.sort((a, b) => b.similarity - a.similarity);
+  return similarities.slice(0, NEIGHBOURS).map(({ key }) => key);
 }
 
 /** Yields the rows in the binary format of COPY, whose numbers are big-endian. */
