@@ -151,7 +151,11 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
     await until('a point is reported', 60_000, async () => engine.state(STATE_LAST_RECOVERY_POINT_MS) > 0);
     await location[Symbol.asyncDispose]();
     assert.match(await torc('unfollow', node.port), /stopped .* database 0,3-15;.*\nkept .* database 1[,-]2,/);
-    assert.deepEqual(JSON.parse(await torc('unfollow --json', node.port)), { stopped: [], kept: [1, 2] });
+    assert.deepEqual(JSON.parse(await torc('unfollow --json', node.port)), {
+      stopped: [],
+      kept: [1, 2],
+      unreached: [],
+    });
     assert.equal(engine.state(STATE_LAST_RECOVERY_POINT_MS), 0);
     const [, page] = await sendCommands(node.port, ['SELECT', '2'], ['TORC.FEED', 'READ', replyToText(cursor)]);
     assert.ok(Array.isArray(page));

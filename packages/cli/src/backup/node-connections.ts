@@ -162,14 +162,15 @@ export class NodeConnections {
 
   /**
    * Sends a request to every member that can be reached, so that its effect survives the loss of a node. The cluster id
-   * is appended, and failures are ignored.
+   * is appended. Resolves to the addresses that have not accepted the request.
    */
-  async broadcast({ clusterId, others }: BackupPlan, words: Words): Promise<void> {
-    const addresses = others
-      .map(({ host, port }) => formatHostPort(host, port))
-      .filter((one) => !this.#failed.has(one));
+  async broadcast({ clusterId, others }: BackupPlan, words: Words): Promise<string[]> {
+    const addresses = others.map(({ host, port }) => formatHostPort(host, port));
+    const asked = [this.#address, ...addresses.filter((one) => !this.#failed.has(one))];
     const request = clusterId === null ? words : [...words, clusterId];
-    await Promise.allSettled([this.#address, ...addresses].map((address) => this.#askAt(address, request)));
+    const results = await Promise.allSettled(asked.map((address) => this.#askAt(address, request)));
+    const reached = asked.filter((_, at) => results[at]?.status === 'fulfilled');
+    return [...new Set([this.#address, ...addresses]).difference(new Set(reached))];
   }
 
   /**

@@ -162,7 +162,7 @@ export function backupCommand(): Command {
   const command = new Command('backup')
     .summary('back up once or continuously, restore, or undo a mistake')
     .description(
-      'Back up a node or a ring while it serves, and restore the backup into a node or a ring of any size. A backup stores only the changes since the newest one in its location, and can be restored by itself. The action follow keeps running, and adds a recovery point every few seconds. With those, undo returns the keys that changed in a window of time to their earlier state, on the running store. After the last follower has been stopped for good, unfollow stops the change feeds that it started.',
+      'Back up a node or a ring while it serves, and restore the backup into a node or a ring of any size. A backup stores only the changes since the newest one in its location, and can be restored by itself. The action follow keeps running, and adds a recovery point every few seconds. With those, undo returns the keys that changed in a window of time to their earlier state, on the running store. After the last follower has been stopped for good, unfollow stops the change feeds that it started. On a standalone node or with siblings, undo can then no longer bring back the keys that were deleted before.',
     )
     .addArgument(new Argument('<action>').choices([...Object.keys(ACTIONS), 'unfollow']))
     .argument('[location]', 'a directory, or s3://bucket/prefix; unfollow takes none')
@@ -284,7 +284,7 @@ async function follow(archive: BackupArchive, flags: BackupFlags, link: NodeConn
 
 async function stopFollowing(flags: BackupFlags, link: NodeConnections): Promise<number> {
   const report = await unfollow(link);
-  const { stopped, kept } = report;
+  const { stopped, kept, unreached } = report;
   const lines = [
     stopped.length === 0
       ? 'no change feed belongs to torc backup follow'
@@ -292,7 +292,9 @@ async function stopFollowing(flags: BackupFlags, link: NodeConnections): Promise
     ...(kept.length === 0 ? [] : [`kept the change feed of database ${databaseListText(kept)}, which a user started`]),
   ];
   printReport(flags, report, lines.join('\n'));
-  return 0;
+  if (unreached.length === 0) return 0;
+  warn(`cannot reach ${unreached.join(', ')}, which may raise TorcRecoveryPointOld: repeat this command later`);
+  return EXIT_FAILED;
 }
 
 async function list(archive: BackupArchive, flags: BackupFlags): Promise<number> {

@@ -21,15 +21,16 @@ export async function waitForShardingLayoutChanges(
   list: MembershipChangePoller,
   first: readonly DatabaseStatus[],
   followed: readonly number[],
-  throwIfCancelled: () => void = () => {},
+  throwIfCancelled?: () => void,
 ): Promise<readonly DatabaseStatus[]> {
   const progressOf = (all: readonly DatabaseStatus[]): string | undefined =>
     pendingShardingLayoutChangeLines(all.filter(({ db }) => followed.includes(db)))[0];
   if (progressOf(first) === undefined) return first;
   await list.discoverMembers();
   const poll = (): Promise<readonly DatabaseStatus[]> => {
-    throwIfCancelled();
+    throwIfCancelled?.();
     return list.databases();
   };
-  return followChange(first, { advice: 'Use torc db to see its progress.', progressOf, poll });
+  const advice = throwIfCancelled === undefined ? 'Use torc db to see its progress.' : undefined;
+  return followChange(first, { advice, progressOf, poll });
 }

@@ -35,8 +35,8 @@ export function waitForChanges(
 }
 
 interface FollowedChange<Status> {
-  /** Printed after Ctrl-C. */
-  readonly advice: string;
+  /** Printed after Ctrl-C, which then ends the process. Without it, the caller handles the signal. */
+  readonly advice: string | undefined;
   /** Returns `undefined` once the change has ended. */
   readonly progressOf: (status: Status) => string | undefined;
   readonly poll: (latest: Status) => Promise<Status>;
@@ -53,7 +53,7 @@ export async function followChange<Status>(
     process.stderr.write(`The change continues in the background. ${advice}\n`);
     process.exit(EXIT_INTERRUPTED);
   };
-  process.once('SIGINT', leave);
+  if (advice !== undefined) process.once('SIGINT', leave);
   try {
     for (let [latest, heardMs] = [first, performance.now()]; ;) {
       const text = progressOf(latest);

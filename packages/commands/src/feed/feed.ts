@@ -25,7 +25,7 @@ export const torcFeed: ContainerCommandRow = {
   subcommands: {
     start: {
       summary:
-        'Starts logging the names of changed keys, or changes how long they are kept. Without KEEP, that time stays, or is one day for a new feed.',
+        'Starts logging the names of changed keys, or changes how long they are kept. Without KEEP, that time stays, or is one day for a new feed and for one that torc backup follow has started.',
       syntax: '[KEEP seconds:integer]',
       flags: ['admin', ...OUTSIDE_TRANSACTIONS],
       ...defineAsyncCommandHandlers(start),

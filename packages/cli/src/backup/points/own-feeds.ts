@@ -10,6 +10,8 @@ export interface UnfollowReport {
   readonly stopped: readonly number[];
   /** The databases whose feeds keep running, because a user has started them. */
   readonly kept: readonly number[];
+  /** The addresses of the members that could not be told, and so keep the alert about the newest point firing. */
+  readonly unreached: readonly string[];
 }
 
 /** A feed that runs only in some partitions keeps its retention, and so its owner. */
@@ -30,9 +32,7 @@ export async function unfollow(link: NodeConnections): Promise<UnfollowReport> {
       report.stopped.push(db);
     } else if (keepSeconds > 0) report.kept.push(db);
   }
-  // This ends the alert about the age of the newest point.
-  await link.broadcast(plan, ['TORC.BACKUP', 'POINT', '-1']);
-  return report;
+  return { ...report, unreached: await link.broadcast(plan, ['TORC.BACKUP', 'POINT', '-1']) };
 }
 
 /** Returns 0 if the feed is off. */
