@@ -83,11 +83,14 @@ function checkOrder(calls: readonly ListAppendCall[], final: Lists): string | un
   const left = new Map(calls.map((call) => [call.name, call]));
   const awaitedBy = ({ name }: ListAppendCall): string[] =>
     [...(predecessors.get(name) ?? [])].filter((one) => left.has(one));
-  while (left.size > 0) {
-    const firstReply = Math.min(
-      ...[...left.values()].map((call) => (call.outcome === 'applied' ? call.replied : Infinity)),
-    );
-    const candidates = [...left.values()].filter(({ sent }) => sent < firstReply);
+  // The earliest event of each list is at its end.
+  const unsent = calls.toSorted((a, b) => b.sent - a.sent);
+  const replies = calls.filter(({ outcome }) => outcome === 'applied').sort((a, b) => b.replied - a.replied);
+  for (let candidates: ListAppendCall[] = []; left.size > 0;) {
+    while (replies.length > 0 && !left.has(replies.at(-1)?.name ?? '')) replies.pop();
+    const firstReply = replies.at(-1)?.replied ?? Infinity;
+    candidates = candidates.filter(({ name }) => left.has(name));
+    while ((unsent.at(-1)?.sent ?? Infinity) < firstReply) candidates.push(unsent.pop() as ListAppendCall);
     const ready = candidates.filter((call) => awaitedBy(call).length === 0);
     if (ready.length === 0) {
       const reasons = candidates.map((call) => `${call.name} must follow ${awaitedBy(call).join(' and ')}`);
