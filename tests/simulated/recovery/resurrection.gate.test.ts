@@ -7,6 +7,7 @@ import { test } from 'node:test';
 import { LWW_DB, nodesInDc, SimRing, TINY_SHARDED, valuesOf } from '@torc/testkit/sim-ring';
 import { flushAndCompactAllMembers } from '@torc/sim/cluster/convergence';
 import { readLocalRecord } from '@torc/sim/cluster/buckets';
+import { callMembershipApi } from '@torc/sim/cluster/operator';
 import { ResurrectionRun, RESURRECTION_SCENARIOS } from '@torc/sim/deletes/resurrection-run';
 
 for (const [seed, how] of RESURRECTION_SCENARIOS.entries()) {
@@ -52,6 +53,29 @@ test('an unreachable member prevents the purging of a tombstone, even if it is n
   assert.equal(await recordsAfter(cluster, 15_000), 3);
   cut.heal();
   assert.ok((await recordsAfter(cluster, 8000)) < 3);
+});
+
+test("a node that was a ring's only member waits for the hints of members that have joined since", async () => {
+  const ring = await SimRing.start({
+    nodes: 1,
+    unsharded: [],
+    partitionBits: 2,
+    hintPolicy: { tombstoneGraceMs: 1000 },
+  });
+  const { world } = ring;
+  for (const id of ['n2', 'n3']) {
+    const node = { id, host: id, rack: 'r', dc: 'a', weight: 100, address: `${id}:6379` };
+    await world.settle(callMembershipApi(ring.sim('n1'), (api) => api.apply({ kind: 'add', node })));
+    await world.until(() => world.topology.changes?.every(({ state }) => state === 'done') === true);
+  }
+  await world.pass(2000);
+  const key = Array.from({ length: 100 }, (_, n) => `k${n}`).find((one) => ring.leader(one) === 'n1') ?? assert.fail();
+  const cut = ring.cutOff('n3');
+  assert.equal((await ring.pipeline('n3')('TORC.LEVEL WRITE one', `SET ${key} value`))[1], 'OK');
+  await world.pass(10_000);
+  cut.heal();
+  await world.pass(5000);
+  assert.deepEqual(await ring.pipeline('n1')(`GET ${key}`), ['value']);
 });
 
 test("compaction keeps an expired value that the leader has not deleted, so replicas' key counts stay equal", async () => {

@@ -10,7 +10,6 @@ export class TombstonePurgeHorizon {
   /** The horizon. Only this class changes it. */
   stamp = 0;
   #own = 0;
-  #others = 0;
 
   /** The lower bound that this node has announced for the timestamps of the writes that it may still send. */
   get own(): number {
@@ -19,12 +18,11 @@ export class TombstonePurgeHorizon {
 
   announce(stamp: number): number {
     this.#own = Math.max(this.#own, stamp);
-    this.stamp = Math.min(this.#own, this.#others);
     return this.#own;
   }
 
-  observe(stamp: number): void {
-    this.#others = Math.max(this.#others, stamp);
-    this.stamp = Math.min(this.#own, this.#others);
+  /** `others` is the lowest bound of the other members. It is not kept, because a new member has not promised it. */
+  observe(others: number): void {
+    this.stamp = Math.max(this.stamp, Math.min(this.#own, others));
   }
 }
