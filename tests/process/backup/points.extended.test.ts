@@ -168,6 +168,12 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
     assert.match(await torc('list', node.port, 2), /missing required argument 'location'/);
   });
 
+  test('unfollow names a member that is down, and fails', async () => {
+    await using ring = await TorcRing.start();
+    await ring.nodes[2]?.stop();
+    assert.match(await torc('unfollow', ring.ports[0] as number, 1), /cannot reach n3,/);
+  });
+
   test('an embedded store is followed', async () => {
     await using store = await open();
     const { port } = await store.listen({ port: 0 });

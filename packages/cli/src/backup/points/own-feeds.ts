@@ -10,7 +10,7 @@ export interface UnfollowReport {
   readonly stopped: readonly number[];
   /** The databases whose feeds keep running, because a user has started them. */
   readonly kept: readonly number[];
-  /** The addresses of the members that could not be told, and so keep the alert about the newest point firing. */
+  /** The names or addresses of the members that could not be told. They may raise the alert about the newest point. */
   readonly unreached: readonly string[];
 }
 
@@ -32,7 +32,8 @@ export async function unfollow(link: NodeConnections): Promise<UnfollowReport> {
       report.stopped.push(db);
     } else if (keepSeconds > 0) report.kept.push(db);
   }
-  return { ...report, unreached: await link.broadcast(plan, ['TORC.BACKUP', 'POINT', '-1']) };
+  const failed = await link.broadcast(plan, ['TORC.BACKUP', 'POINT', '-1']);
+  return { ...report, unreached: [...plan.unreachable, ...failed] };
 }
 
 /** Returns 0 if the feed is off. */
