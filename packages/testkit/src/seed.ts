@@ -5,5 +5,5 @@ export const SEED: number = Number(process.env['TORC_SEED'] ?? 1);
 
 assert.ok(Number.isSafeInteger(SEED), 'TORC_SEED must be an integer');
 
-/** The time for which the tests of parsers keep trying new inputs, after their fixed ones. */
+/** How long the parser tests keep fuzzing, from `TORC_FUZZ_SECONDS`. By default they run only a fixed set of inputs. */
 export const FUZZ_MS: number = 1000 * Number(process.env['TORC_FUZZ_SECONDS'] ?? 0);

@@ -44,7 +44,7 @@ export interface RestoreOptions {
 export interface RestoreReport {
   /** The backup that was restored, or that the recovery point builds on. */
   readonly id: string;
-  /** The selected keys of the backup: the sum of the next four. */
+  /** The number of selected keys in the backup: the sum of the written, kept, uncertain and expired keys. */
   readonly keys: number;
   /** Null, like `keptKeys`, if a node of release 0.6 may have kept keys. */
   readonly writtenKeys: number | null;

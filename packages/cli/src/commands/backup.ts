@@ -162,7 +162,7 @@ export function backupCommand(): Command {
   const command = new Command('backup')
     .summary('back up once or continuously, restore, or undo a mistake')
     .description(
-      'Back up a node or a ring while it serves, and restore the backup into a node or a ring of any size. A backup stores only the changes since the newest one in its location, and can be restored by itself. The action follow keeps running, and adds a recovery point every few seconds. With those, undo returns the keys that changed in a window of time to their earlier state, on the running store. After the last follower has been stopped for good, unfollow stops the change feeds that it started. On a standalone node or with siblings, undo can then no longer bring back the keys that were deleted before.',
+      'Back up a node or a ring while it serves, and restore the backup into a node or a ring of any size. A backup stores only the changes since the newest one in its location, and can be restored by itself. The action follow keeps running, and adds a recovery point every few seconds. With those, undo returns the keys that changed in a window of time to their earlier state, on the running store. After the last follower has been stopped for good, unfollow stops the change feeds that it started. On a standalone node or with siblings, undo needs those feeds to recreate deleted keys.',
     )
     .addArgument(new Argument('<action>').choices([...Object.keys(ACTIONS), 'unfollow']))
     .argument('[location]', 'a directory, or s3://bucket/prefix; unfollow takes none')

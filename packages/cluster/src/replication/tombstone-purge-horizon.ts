@@ -21,7 +21,10 @@ export class TombstonePurgeHorizon {
     return this.#own;
   }
 
-  /** `others` is the lowest bound of the other members. It is not kept, because a new member has not promised it. */
+  /**
+   * Raises the horizon, given the lowest bound that the other members have announced. That bound is not stored, because
+   * it would not apply to a member that joins later.
+   */
   observe(others: number): void {
     this.stamp = Math.max(this.stamp, Math.min(this.#own, others));
   }

@@ -100,7 +100,7 @@ const NO_WRITES: WriteSetTotals = { logBytes: 0, highest: 0 };
 
 const NO_PAGES = [] as const;
 
-/** On a full disk, each write that frees space pays for this many tombstones of missing keys. */
+/** On a full disk, the maximum number of tombstones of missing keys for each other write of a command. */
 const MAX_ABSENCES_PER_WRITE = 16;
 
 /** The approximate size of a decoded record without its values. */

@@ -140,7 +140,7 @@ export class KeyIndex {
     this.wake();
   }
 
-  /** Deletes a database's index, and frees its memory. */
+  /** Deletes a database's name files or term files, and releases the memory reserved for sorting them. */
   stop(db: number): void {
     const index = this.#databases.get(db);
     if (index === undefined) return;

@@ -28,7 +28,7 @@ export interface UndoReport extends UndoWindow {
     readonly changedKeys: number;
     /** The planned keys that were written meanwhile, and left alone. */
     readonly overtaken: ListedKeys;
-    /** The planned keys that were either changed or overtaken. The reply to their first request was lost. */
+    /** Keys whose reply was lost, so it is unknown whether the undo or a client has written them. */
     readonly uncertain: ListedKeys;
   } | null;
 }

@@ -42,7 +42,7 @@ export interface UndoResult {
   readonly changedKeys: number;
   /** The planned keys that were written after the plan, and stay as they are. */
   readonly overtaken: KeyList;
-  /** The planned keys that were either changed or overtaken. The reply to their first request was lost. */
+  /** Keys whose reply was lost, so it is unknown whether the undo or a client has written them. */
   readonly uncertain: KeyList;
   readonly problems: readonly string[];
 }
