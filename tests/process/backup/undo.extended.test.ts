@@ -24,6 +24,7 @@ import {
   readAllKeys,
   sendCommands,
 } from '@torc/testkit/clients/store-contents';
+import { TorcRing } from '@torc/testkit/processes/torc-ring';
 import { until } from '@torc/testkit/until';
 import { FollowedLocation } from '../../support/followed-location.ts';
 import { StandaloneNode } from '../../support/standalone-node.ts';
@@ -192,6 +193,59 @@ test('an undo recreates no key if the feed has been off since the window', async
   await store.location.follow(store.node.port);
   await assert.rejects(store.plan(window), /feed of database 0 has been stopped or restarted/);
   assert.equal((await store.plan({ ...window, prefix: Buffer.from('small') })).changeCount, 1);
+});
+
+for (const [conflict, isRestarted] of [
+  ['latest', false],
+  ['siblings', true],
+] as const) {
+  test(`an undo recreates no key if the feed is ${isRestarted ? 'restarted' : 'stopped'} after the plan`, async (context) => {
+    const store = await followedNode(context, conflict);
+    const run = (...commands: CommandArguments[]): Promise<unknown> => store.run(['SELECT', '1'], ...commands);
+    const window = await store.mistake(['SELECT', '1'], ['DEL', 'string:1']);
+    await store.location.nextPoint(store.node.port);
+    await store.location[Symbol.asyncDispose]();
+    const plan = await store.plan({ ...window, db: 1 });
+    await run(['TORC.FEED', 'STOP']);
+    await until('the feed is gone', 60_000, async () => !store.node.server.node.feeds.has(1));
+    await run(['DEL', 'string:1']);
+    if (isRestarted) await run(['TORC.FEED', 'START']);
+    await assert.rejects(
+      plan.apply(() => {}),
+      /feed of database 1 has been stopped or restarted/,
+    );
+    assert.equal((await readAllKeys(store.node.port)).has('1 string:1'), false);
+  });
+}
+
+test('on a ring, only a database with siblings needs its feed while an undo writes', async (context) => {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'torc-undo-'));
+  await using ring = await TorcRing.start({ flags: ['--partitions', '16', '--bucket', 'db1:siblings'] });
+  await using location = new FollowedLocation(folder.path);
+  await using scratch = new ScratchTarget();
+  const [{ port }, { archive }] = [ring.node(1), location];
+  const link = linkTo(port);
+  context.after(() => link.close());
+  const inBoth = (...words: string[]): Promise<unknown> => sendCommands(port, words, ['SELECT', '1'], words);
+  for (const key of ['a', 'b']) await inBoth('SET', key, 'old');
+  await location.follow(port);
+  const fromMs = Date.now();
+  await sleep(5);
+  for (const key of ['a', 'b']) await inBoth('DEL', key);
+  const window = { fromMs, toMs: (await location.nextPoint(port)).takenMs };
+  await location.nextPoint(port);
+  await location[Symbol.asyncDispose]();
+  const points = await findUndoPoints(link, archive, window, () => {});
+  const plan = (db: number, key: string): Promise<UndoPlan> =>
+    UndoPlan.make(link, { archive, scratch, onRead() {} }, points, { ...window, db, prefix: Buffer.from(key) });
+  const [running, latest, siblings] = [await plan(1, 'a'), await plan(0, 'b'), await plan(1, 'b')];
+  assert.equal((await running.apply(() => {})).changedKeys, 1);
+  await inBoth('TORC.FEED', 'STOP');
+  assert.equal((await latest.apply(() => {})).changedKeys, 1);
+  await assert.rejects(
+    siblings.apply(() => {}),
+    /feed of database 1 has been stopped or restarted/,
+  );
 });
 
 test('an undo refuses another store', async (context) => {

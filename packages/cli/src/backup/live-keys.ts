@@ -27,6 +27,8 @@ export interface LastWrite {
   readonly exists: boolean;
   /** The stamp of the last write that changed the key. It is lower after a delete of a key that was missing. */
   readonly changedStamp?: number;
+  /** Identifies the run of the change feed without which a delete of this missing key would leave no trace, or is 0. */
+  readonly feed?: number;
 }
 
 export function placeFinderOf({ shares }: BackupPlan): (name: KeyName) => Place {
@@ -67,8 +69,8 @@ export function readLastWrites(
     const replies = await inParallel(batches, REQUESTS_AT_ONCE, ({ db, first, entries }) =>
       link.ask(['TORC.BACKUP', 'STAMPS', String(db), String(first), entries.written]),
     );
-    return (replies as [number, number, number][][])
+    return (replies as [number, number, number, number][][])
       .flat()
-      .map(([stamp, exists, changedStamp]) => ({ stamp, exists: exists === 1, changedStamp }));
+      .map(([stamp, exists, changedStamp, feed]) => ({ stamp, exists: exists === 1, changedStamp, feed }));
   });
 }

@@ -2,7 +2,7 @@
 import { Refusal } from '@torc/base/errors';
 import { SLOT_GROUP_BITS } from '@torc/base/position';
 import { FORMAT_VERSION_WITH_FEEDS } from '@torc/storage/commit-log/frame';
-import type { SlotGroupRange } from '@torc/storage/flush-marks/mark';
+import { POSITIONS_PER_SLOT_GROUP, type SlotGroupRange } from '@torc/storage/flush-marks/mark';
 import type { FeedEdit, FeedQuery, FeedShare } from '@torc/wire/peer/feed-messages';
 import type { RingPositionRange } from '@torc/wire/peer/listing-messages';
 import type { FeedDeps } from './feed-deps.ts';
@@ -45,6 +45,13 @@ export class ChangeFeeds {
   /** Whether this node stores records of the database's feed. */
   has(db: number): boolean {
     return this.#logs.exist(db);
+  }
+
+  /** The id of the log for a position, if it is running. Each start of a feed gives its logs new ids. */
+  runningLogIdAt(db: number, position: number): number | undefined {
+    if (!this.#logs.exist(db)) return undefined;
+    const head = this.#logs.head({ db, group: Math.floor(position / POSITIONS_PER_SLOT_GROUP) });
+    return head !== undefined && head.keepSeconds > 0 ? head.id : undefined;
   }
 
   /** By database, the totals of the logs that this node leads. They may be half a minute old. */

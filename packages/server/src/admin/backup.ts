@@ -188,7 +188,7 @@ export const torcBackupCommand: ServerContainerCommand = {
     stamps: {
       since: '0.7.0',
       summary:
-        "Returns the stamp of each key's last write, 1 if it exists, and the stamp of its last change. The keys must be in one partition.",
+        "Returns the stamp of each key's last write, 1 if it exists, the stamp of its last change, and the id of any feed that its deletes depend on. The keys must be in one partition.",
       complexity: 'O(N)',
       syntax: `${POSITION_SYNTAX} entries`,
       ...atLeader(),

@@ -101,6 +101,7 @@ export class UndoPlan {
     const store = await retryOnTransientBackupError(() => link.plan());
     const actions = plan.#decide(differences, store, options, points);
     plan.#actions = await ChangeRun.write(reading.scratch, readerOf(actions));
+    // This follows the reads of the stamps, so the feeds that the marks name are those that have run since the window.
     await requireFeedsSinceWindow(link, reading.archive, points, options, plan.#databasesThatNeedFeeds(store));
     return plan;
   }
@@ -154,8 +155,6 @@ export class UndoPlan {
     window: UndoWindow,
     { knownUntilMs, laterComparisonMs }: UndoPoints,
   ): EntryChunks {
-    const knownUntil = new Uint8Array(8);
-    writeU53(knownUntil, 0, stampFromWallMs(knownUntilMs));
     for await (const batch of batches) {
       const writes = await readLastWrites(this.#link, store, batch);
       yield batch.flatMap((key, index) => {
@@ -168,10 +167,20 @@ export class UndoPlan {
         if (laterComparisonMs !== undefined && present.stamp === 0) throw unknownDeleteError(laterComparisonMs);
         if (action === 'recreate') this.#databasesWithRecreatedKeys.add(key.db);
         const kind = key.existedBefore ? REPLACED_MARK_KIND : DELETED_MARK_KIND;
-        return [markOf(kind, key, present.stamp, present.exists ? NO_BYTES : knownUntil)];
+        return [
+          markOf(kind, key, present.stamp, present.exists ? NO_BYTES : absenceConditionOf(present, knownUntilMs)),
+        ];
       });
     }
   }
+}
+
+/** See `isUnchangedSincePlan`. */
+function absenceConditionOf({ feed = 0 }: LastWrite, knownUntilMs: number): Uint8Array {
+  const condition = new Uint8Array(16);
+  writeU53(condition, 0, stampFromWallMs(knownUntilMs));
+  writeU53(condition, 8, feed);
+  return condition;
 }
 
 function unknownDeleteError(comparisonMs: number): BackupError {
