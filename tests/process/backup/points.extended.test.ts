@@ -141,17 +141,22 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
     assert.equal(report.verifiedUntilMs, previous.timeMs);
   });
 
-  test("unfollow stops only the follower's feeds, and a later follower misses nothing", async () => {
+  test('unfollow stops only the feeds that are confirmed, and a later follower misses nothing', async () => {
     await using node = await StandaloneNode.start();
     await using location = new FollowedLocation(join(place.folder, 'unfollowed'));
     const { engine } = node.server.node;
-    await sendCommands(node.port, ['SELECT', '1'], ['TORC.FEED', 'START']);
+    await sendCommands(node.port, ['SELECT', '1'], ['TORC.FEED', 'START', 'KEEP', '86401'], ['TORC.FEED', 'START']);
     await location.follow(node.port);
-    const [, cursor] = await sendCommands(node.port, ['SELECT', '2'], ['TORC.FEED', 'CURSOR'], ['TORC.FEED', 'START']);
+    const [, cursor] = await sendCommands(node.port, ['SELECT', '2'], ['TORC.FEED', 'CURSOR']);
     await until('a point is reported', 60_000, async () => engine.state(STATE_LAST_RECOVERY_POINT_MS) > 0);
     await location[Symbol.asyncDispose]();
-    assert.match(await torc('unfollow', node.port), /stopped .* database 0,3-15;.*\nkept .* database 1[,-]2,/);
-    assert.deepEqual(JSON.parse(await torc('unfollow --json', node.port)), {
+    assert.match(await torc('unfollow', node.port, 1), /feed of database 0-15,.*\n.*nothing was changed/);
+    assert.ok(engine.state(STATE_LAST_RECOVERY_POINT_MS) > 0);
+    assert.match(
+      await torc('unfollow --databases 0,3-15 --yes', node.port),
+      /stopped .* database 0,3-15;.*\nkept .* database 1[,-]2\n/,
+    );
+    assert.deepEqual(JSON.parse(await torc('unfollow --databases 0 --json', node.port)), {
       stopped: [],
       kept: [1, 2],
       unreached: [],
@@ -159,6 +164,7 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
     assert.equal(engine.state(STATE_LAST_RECOVERY_POINT_MS), 0);
     const [, page] = await sendCommands(node.port, ['SELECT', '2'], ['TORC.FEED', 'READ', replyToText(cursor)]);
     assert.ok(Array.isArray(page));
+    assert.match(replyToText((await sendCommands(node.port, ['SELECT', '1'], ['TORC.FEED', 'INFO']))[1]), /86401/);
 
     await sendCommands(node.port, ['SET', 'unseen', '1']);
     await location.follow(node.port);

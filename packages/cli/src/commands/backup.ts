@@ -18,7 +18,7 @@ import type { Addressing } from '../backup/s3/settings.ts';
 import { chooseState, openState } from '../backup/choose-state.ts';
 import { BackupFollower } from '../backup/points/follower.ts';
 import { PointHistory } from '../backup/points/history.ts';
-import { unfollow } from '../backup/points/own-feeds.ts';
+import { unfollow } from '../backup/points/unfollow.ts';
 import { ScratchTarget } from '../backup/points/scratch-target.ts';
 import { findDamagedPoints } from '../backup/points/verify-points.ts';
 import { explainedTimeText, parseTime, spanText, timeText } from '../backup/times.ts';
@@ -111,10 +111,11 @@ function actionOptions(): (readonly [Option, readonly string[]])[] {
     ],
     [new Option('--id <id>', 'the backup to use; defaults to the newest'), ['verify', 'restore']],
     [
-      new Option('--databases <list>', 'only these, such as 0 or 1,4-6, without users and functions').argParser(
-        parseDatabasesArgument,
-      ),
-      ['restore'],
+      new Option(
+        '--databases <list>',
+        'only these, such as 0 or 1,4-6; a restore then omits users and functions',
+      ).argParser(parseDatabasesArgument),
+      ['restore', 'unfollow'],
     ],
     [
       new Option('--prefix <prefix>', 'only the keys that begin with this, without users and settings').argParser(
@@ -138,7 +139,7 @@ function actionOptions(): (readonly [Option, readonly string[]])[] {
     [time('--from <time>', 'the start of the window whose changes are undone'), ['undo']],
     [time('--to <time>', 'the end of that window, or "now"'), ['undo']],
     [new Option('--db <number>', 'only this database').argParser(integerParser(0, 255)), ['undo']],
-    [flag('--yes', 'do not ask for confirmation'), ['undo']],
+    [flag('--yes', 'do not ask for confirmation'), ['undo', 'unfollow']],
   ];
 }
 
@@ -162,7 +163,7 @@ export function backupCommand(): Command {
   const command = new Command('backup')
     .summary('back up once or continuously, restore, or undo a mistake')
     .description(
-      'Back up a node or a ring while it serves, and restore the backup into a node or a ring of any size. A backup stores only the changes since the newest one in its location, and can be restored by itself. The action follow keeps running, and adds a recovery point every few seconds. With those, undo returns the keys that changed in a window of time to their earlier state, on the running store. After the last follower has been stopped for good, unfollow stops the change feeds that it started. On a standalone node or with siblings, undo needs those feeds to recreate deleted keys.',
+      'Back up a node or a ring while it serves, and restore the backup into a node or a ring of any size. A backup stores only the changes since the newest one in its location, and can be restored by itself. The action follow keeps running, and adds a recovery point every few seconds. With those, undo returns the keys that changed in a window of time to their earlier state, on the running store. After the last follower has been stopped for good, unfollow lists the change feeds, and stops them once you confirm. Use --databases to spare the feeds that other programs read. On a standalone node or with siblings, undo needs those feeds to recreate deleted keys.',
     )
     .addArgument(new Argument('<action>').choices([...Object.keys(ACTIONS), 'unfollow']))
     .argument('[location]', 'a directory, or s3://bucket/prefix; unfollow takes none')
@@ -283,13 +284,20 @@ async function follow(archive: BackupArchive, flags: BackupFlags, link: NodeConn
 }
 
 async function stopFollowing(flags: BackupFlags, link: NodeConnections): Promise<number> {
-  const report = await unfollow(link);
+  const databases = flags.databases === undefined ? undefined : parseDatabaseList(flags.databases);
+  const report = await unfollow(link, databases, async (chosen) => {
+    if (flags.yes) return true;
+    warn(
+      `this stops the change feed of database ${databaseListText(chosen)}, also for any other program that reads it`,
+    );
+    return !flags.json && (await confirm('Proceed?')) === true;
+  });
   const { stopped, kept, unreached } = report;
   const lines = [
     stopped.length === 0
-      ? 'no change feed belongs to torc backup follow'
+      ? 'there is no change feed to stop'
       : `stopped the change feed of database ${databaseListText(stopped)}; a follower that still runs starts it again`,
-    ...(kept.length === 0 ? [] : [`kept the change feed of database ${databaseListText(kept)}, which a user started`]),
+    ...(kept.length === 0 ? [] : [`kept the change feed of database ${databaseListText(kept)}`]),
   ];
   printReport(flags, report, lines.join('\n'));
   if (unreached.length === 0) return 0;

@@ -1,5 +1,4 @@
 /** TORC.FEED: starts, stops and reads the change feed of the selected database (`docs/using/change-feed.md`). */
-import { DEFAULT_FEED_KEEP_SECONDS, FOLLOWER_FEED_KEEP_SECONDS } from '@torc/base/feed-retention';
 import { STREAM } from '@torc/base/record/value-type';
 import type { FeedEdit } from '@torc/wire/peer/feed-messages';
 import { SYNTAX_ERROR } from '../args.ts';
@@ -12,6 +11,7 @@ import { blockMsOf, readOnce, takeCursor } from './feed-read.ts';
 import { readFeedStatus } from './feed-shares.ts';
 import { WaitingReader } from './waiting-reader.ts';
 
+const DEFAULT_KEEP_SECONDS = 86_400;
 const MAX_KEEP_SECONDS: number = 366 * 86_400;
 
 const OUTSIDE_TRANSACTIONS = ['noscript', 'no_multi'] as const;
@@ -25,7 +25,7 @@ export const torcFeed: ContainerCommandRow = {
   subcommands: {
     start: {
       summary:
-        'Starts logging the names of changed keys, or changes how long they are kept. Without KEEP, that time stays, or is one day for a new feed and for one that torc backup follow has started.',
+        'Starts logging the names of changed keys, or changes how long they are kept. Without KEEP, that time stays, or is one day for a new feed.',
       syntax: '[KEEP seconds:integer]',
       flags: ['admin', ...OUTSIDE_TRANSACTIONS],
       ...defineAsyncCommandHandlers(start),
@@ -65,9 +65,7 @@ async function start(call: Call): Promise<ReplyRenderer> {
   if (keepSeconds !== undefined) return edit(call, { action: 'start', keepSeconds });
   const status = await readFeedStatus(call, call.db);
   if ('outcome' in status) return renderRejectedRequest(status);
-  // A feed that a follower has started becomes the user's, so that `torc backup unfollow` leaves it running.
-  const isChosen = status.keepSeconds !== 0 && status.keepSeconds !== FOLLOWER_FEED_KEEP_SECONDS;
-  return edit(call, { action: 'start', keepSeconds: isChosen ? status.keepSeconds : DEFAULT_FEED_KEEP_SECONDS });
+  return edit(call, { action: 'start', keepSeconds: status.keepSeconds || DEFAULT_KEEP_SECONDS });
 }
 
 async function edit({ db, node, ringHost }: Call, wanted: FeedEdit): Promise<ReplyRenderer> {

@@ -21,7 +21,6 @@ import type { EntryReader } from '../stored-state.ts';
 import { readUsersAndLibraries } from '../users-and-libraries.ts';
 import { compareKeys, type PlacedKey, placeOfKey } from './key-cursor.ts';
 import { type EntryChunks, mergeChanges, readerOf } from './merge.ts';
-import { startFeed } from './own-feeds.ts';
 import type { PointHeader } from './point-file.ts';
 
 const PAGE_KEYS = 10_000;
@@ -71,7 +70,7 @@ export class FollowedStore {
     const cursors = await inParallel(databases, DATABASES_AT_ONCE, async ({ db }) => {
       const running = await this.#cursorIfRunning(db);
       if (running !== undefined) return [db, running] as const;
-      await startFeed(this.#link, db);
+      await this.#link.ask(['TORC.FEED', 'START'], db);
       started.push(db);
       return [db, await this.#cursor(db)] as const;
     });
