@@ -22,7 +22,7 @@ export const EXIT_CODES: readonly ExitCodeRow[] = [
     commands: ['backup'],
     means: [
       'success',
-      'the action failed or was refused, a backup is damaged, restored keys were evicted, or the new backup may lack undelivered hints',
+      'the action failed or was refused, a backup or recovery point is damaged or missing, restored keys were evicted, or the new backup may lack undelivered hints',
       USAGE_OR_UNREACHABLE,
     ],
   },

@@ -127,7 +127,7 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
     assert.match(await torc('verify short', 1), /recovery points are intact/);
   });
 
-  test('verify states the time up to which it has verified, which shows a deleted newest point', async () => {
+  test('verify, list and restore report a deleted newest point, until a follower has added another', async () => {
     await using node = await StandaloneNode.start();
     await using location = new FollowedLocation(join(place.folder, 'truncated'));
     await location.follow(node.port);
@@ -137,8 +137,15 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
     const [previous, newest] = points.slice(-2) as [ListedPoint, ListedPoint];
     assert.match(await torc('verify truncated', 1), new RegExp(`^verified up to ${timeText(newest.timeMs)} `, 'm'));
     await location.archive.target.delete(pointFileName(newest));
-    const report = JSON.parse(await torc('verify truncated --json', 1)) as { verifiedUntilMs: number };
-    assert.equal(report.verifiedUntilMs, previous.timeMs);
+    const report = JSON.parse(await torc('verify truncated --json', 1, 1)) as Record<string, unknown>;
+    const problem = `the recovery point ${timeText(newest.timeMs)} is missing`;
+    assert.deepEqual([report['verifiedUntilMs'], report['problems']], [previous.timeMs, [problem]]);
+    assert.match(await torc('list truncated', 1, 1), /^not covered: the newest recovery points are missing/m);
+    assert.match(await torc('restore truncated', target.port, 1), /no recovery point covers/);
+    await location.follow(node.port);
+    await location[Symbol.asyncDispose]();
+    assert.ok(location.lines.includes(problem));
+    await torc('verify truncated', 1);
   });
 
   test('unfollow stops only the feeds that are confirmed, and a later follower misses nothing', async () => {

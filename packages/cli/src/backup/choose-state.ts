@@ -34,17 +34,23 @@ export async function chooseState(archive: BackupArchive, id?: string, atMs?: nu
     if (created === undefined || created.startedMs <= pointMs) return choosePoint(archive, history, atMs);
     const age = `it is newer than the recovery points, and ${spanText(atMs - created.startedMs)} older than that time`;
     const backup = await archive.manifest(created.id);
-    return { manifest: backup, warnings: [age, ...undeliveredHintWarnings(backup)] };
+    return { manifest: backup, warnings: [age, ...backupWarnings(backup, history)] };
   }
   const manifest = await archive.choose(id);
-  const newest = history?.points.at(-1);
+  const newestMs = history?.missingNewestMs ?? history?.points.at(-1)?.timeMs;
   if (
     history === undefined ||
-    newest === undefined ||
+    newestMs === undefined ||
     (!manifest.point && manifest.startedMs > (history.restorable.at(-1)?.timeMs ?? 0))
   )
-    return { manifest, warnings: undeliveredHintWarnings(manifest) };
-  return choosePoint(archive, history, newest.timeMs);
+    return { manifest, warnings: backupWarnings(manifest, history) };
+  return choosePoint(archive, history, newestMs);
+}
+
+function backupWarnings(backup: Manifest, history: PointHistory | undefined): string[] {
+  const missingMs = history?.missingNewestMs ?? 0;
+  const loss = missingMs > backup.startedMs ? [`the later recovery point ${timeText(missingMs)} is missing`] : [];
+  return [...loss, ...undeliveredHintWarnings(backup)];
 }
 
 async function choosePoint(archive: BackupArchive, history: PointHistory, atMs: number): Promise<StateChoice> {

@@ -73,6 +73,7 @@ export async function prune(archive: BackupArchive, options: PruneOptions): Prom
   const needed = new Set([...(await neededFiles(archive, folders, kept)), ...[...foreign.values()].flat()]);
   const unneeded = folders.flatMap(({ files }) => files).filter(({ name }) => !needed.has(name));
   const points = isDryRun ? planned : await deletePoints(archive, history, sinceMs, retain);
+  if (!isDryRun) await deleteReceipts(archive, history.outdatedReceipts);
   const lockedIds = [...points.backupIds].filter((id) => !planned.backupIds.has(id));
   const staying = isDryRun ? new Set<string>() : await deleteUnlessLocked(archive, unneeded, lockedIds);
   const outdated = own.filter(({ id, state }) => state !== 'no-manifest' && !kept.includes(id));
@@ -127,6 +128,15 @@ async function deletePoints(
     return retention;
   }
   return retain(0);
+}
+
+/** Newer files are locked for longer, so it stops at the first locked one. */
+async function deleteReceipts(archive: BackupArchive, names: readonly string[]): Promise<void> {
+  try {
+    await inParallel(names, FILES_AT_ONCE, (name) => archive.target.delete(name));
+  } catch (error) {
+    if (!(error instanceof LockedFile)) throw error;
+  }
 }
 
 /** Returns the names of the files that are locked. */

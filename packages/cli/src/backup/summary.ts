@@ -4,7 +4,7 @@ import { countWithNounText, renderTable, sizeCell, type TableRow } from '../tabl
 import type { BackupArchive } from './archive.ts';
 import { DamagedBackup } from './backup-error.ts';
 import { type Manifest, backupPartsOf } from './manifest.ts';
-import type { CoveredRange } from './points/history.ts';
+import type { CoveredRange, PointHistory } from './points/history.ts';
 import type { RestoreReport } from './restore.ts';
 import { storeIdText } from './store-id.ts';
 import { spanText, timeText } from './times.ts';
@@ -83,8 +83,10 @@ export function backupListText(listed: readonly ListedBackup[]): string {
   return renderTable(rows);
 }
 
-/** `pendingCount` is the number of points after the last range, which no backup supports yet. */
-export function coveredRangesText(ranges: readonly CoveredRange[], pendingCount: number, nowMs: number): string {
+export function coveredRangesText(
+  { points, restorable, ranges, missingNewestMs }: PointHistory,
+  nowMs: number,
+): string {
   const row = (state: string, fromMs: number, toMs: number, range?: CoveredRange): TableRow => ({
     'RECOVERY POINTS': state,
     FROM: timeText(fromMs),
@@ -98,12 +100,19 @@ export function coveredRangesText(ranges: readonly CoveredRange[], pendingCount:
     row('covered', range.fromMs, range.toMs, range),
   ]);
   const last = ranges.at(-1);
-  return [
-    ...(last === undefined ? [] : [renderTable(rows).trimEnd()]),
-    pendingCount > 0
-      ? `not covered: the newest ${countWithNounText(pendingCount, 'recovery point')}, whose backup or an earlier point is unfinished or missing`
-      : `the newest recovery point is ${spanText(nowMs - (last?.toMs ?? 0))} old; none is added while nothing changes`,
-  ].join('\n');
+  const pendingCount = points.filter(({ timeMs }) => timeMs > (restorable.at(-1)?.timeMs ?? 0)).length;
+  const ends: string[] = [];
+  if (pendingCount > 0)
+    ends.push(
+      `not covered: the newest ${countWithNounText(pendingCount, 'recovery point')}, whose backup or an earlier point is unfinished or missing`,
+    );
+  if (missingNewestMs !== undefined)
+    ends.push(`not covered: the newest recovery points are missing, up to ${timeText(missingNewestMs)}`);
+  if (ends.length === 0)
+    ends.push(
+      `the newest recovery point is ${spanText(nowMs - (last?.toMs ?? 0))} old; none is added while nothing changes`,
+    );
+  return [...(last === undefined ? [] : [renderTable(rows).trimEnd()]), ...ends].join('\n');
 }
 
 /** `name` is that of the restored state. */

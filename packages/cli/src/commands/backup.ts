@@ -306,17 +306,13 @@ async function stopFollowing(flags: BackupFlags, link: NodeConnections): Promise
 }
 
 async function list(archive: BackupArchive, flags: BackupFlags): Promise<number> {
-  const [backups, { points, restorable, ranges: covered }] = [
-    await listBackups(archive),
-    await PointHistory.read(archive),
-  ];
-  const pendingCount = points.filter(({ timeMs }) => timeMs > (restorable.at(-1)?.timeMs ?? 0)).length;
+  const [backups, history] = [await listBackups(archive), await PointHistory.read(archive)];
   const texts = [
     backups.length === 0 ? `there is no backup in ${archive.target.location}` : backupListText(backups).trimEnd(),
-    ...(points.length === 0 ? [] : [coveredRangesText(covered, pendingCount, Date.now())]),
+    ...(history.isEmpty ? [] : [coveredRangesText(history, Date.now())]),
   ];
-  printReport(flags, { backups, covered }, texts.join('\n\n'));
-  return backups.some(({ state }) => state === 'damaged') ? EXIT_FAILED : 0;
+  printReport(flags, { backups, covered: history.ranges }, texts.join('\n\n'));
+  return history.missingNewestMs !== undefined || backups.some(({ state }) => state === 'damaged') ? EXIT_FAILED : 0;
 }
 
 async function verify(archive: BackupArchive, flags: BackupFlags): Promise<number> {
@@ -328,14 +324,14 @@ async function verify(archive: BackupArchive, flags: BackupFlags): Promise<numbe
   ];
   const problems = new Set(own);
   const history = flags.id === undefined ? await PointHistory.read(archive) : undefined;
-  if (history !== undefined && history.points.length > 0) {
+  if (history?.isEmpty === false) {
     const totalBytes = sumBy(history.points, ({ sizeBytes }) => sizeBytes);
     const found = await withProgress('verifying points', totalBytes, (add) => findDamagedPoints(archive, history, add));
     for (const problem of found) problems.add(problem);
     const count = countWithNounText(history.restorable.length, 'point');
     verdicts.push(`the recovery points are ${found.length === 0 ? `intact: ${count}` : 'damaged'}`);
   }
-  // No file names the newest point, so only this time can show that it has been deleted.
+  // Only this time can show a stale copy of the location, or points that were deleted with their receipts.
   const verifiedUntilMs = Math.max(
     manifest.point?.timeMs ?? manifest.startedMs,
     history?.restorable.at(-1)?.timeMs ?? 0,

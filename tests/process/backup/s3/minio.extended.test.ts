@@ -39,6 +39,9 @@ test('torc backup with MinIO', NEEDS_MINIO, async (context) => {
     assert.match(undone.text, /^returned 1 key/m, undone.err);
     assert.equal(await follower.stop(), 0, follower.output);
     assert.match((await place.sh(`torc backup verify ${options.join(' ')}`)).text, /recovery points are intact/);
+    const target = await S3Target.open('s3://bucket/points', { note: () => {} });
+    await target.delete((await target.list(/^points-/)).at(-1)?.name ?? '');
+    assert.match((await place.sh(`torc backup verify ${options.join(' ')}`)).text, /recovery point \S+ is missing/);
   });
 
   await context.test('explains a wrong bucket or secret', async () => {

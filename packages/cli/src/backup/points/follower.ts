@@ -128,6 +128,8 @@ export class BackupFollower {
     const history = await PointHistory.read(archive);
     const newest = history.points.at(-1);
     this.#confirmedMs = newest?.timeMs ?? 0;
+    if (history.missingNewestMs !== undefined)
+      this.#options.warn(`the recovery point ${timeText(history.missingNewestMs)} is missing`);
     if (newest === undefined || history.backupOf(newest) === undefined || this.#takesOver) return;
     const { backup, points } = history.lineageOf(newest);
     if (backup.keyId !== archive.target.keyId) return;

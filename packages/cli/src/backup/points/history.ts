@@ -34,6 +34,8 @@ export interface CoveredRange {
 export class PointHistory implements PointListing {
   readonly points: PointListing['points'];
   readonly files: PointListing['files'];
+  readonly missingNewestMs: PointListing['missingNewestMs'];
+  readonly outdatedReceipts: PointListing['outdatedReceipts'];
   /** The intact backups, newest first. Empty if there are no points. */
   readonly backups: readonly HistoryBackup[];
   /** Oldest first. */
@@ -43,7 +45,9 @@ export class PointHistory implements PointListing {
   /** The backup that each restorable point builds on, by the point's time. */
   readonly #backupOf = new Map<number, HistoryBackup>();
 
-  constructor(location: string, { points, files }: PointListing, backups: readonly HistoryBackup[]) {
+  constructor(location: string, listing: PointListing, backups: readonly HistoryBackup[]) {
+    const { points, files } = listing;
+    [this.missingNewestMs, this.outdatedReceipts] = [listing.missingNewestMs, listing.outdatedReceipts];
     [this.#location, this.points, this.files, this.backups] = [location, points, files, backups];
     this.#byTime = new Map(points.map((point) => [point.timeMs, point]));
     const own = new Map(backups.map((backup) => [backup.pointMs, backup]));
@@ -63,6 +67,11 @@ export class PointHistory implements PointListing {
     return new PointHistory(archive.target.location, listing, backups);
   }
 
+  /** Whether there is no point, and no trace of one. */
+  get isEmpty(): boolean {
+    return this.points.length === 0 && this.missingNewestMs === undefined;
+  }
+
   backupOf({ timeMs }: Pick<ListedPoint, 'timeMs'>): HistoryBackup | undefined {
     return this.#backupOf.get(timeMs);
   }
@@ -79,12 +88,15 @@ export class PointHistory implements PointListing {
     return { backup: this.backupOf(point) as HistoryBackup, points: points.reverse() };
   }
 
-  /** The times of the points that others name as predecessors, and that pruning cannot have deleted. */
+  /** The times of the points that a successor or a receipt names, and that pruning cannot have deleted. */
   get missingTimes(): number[] {
     const oldestOfStores = new Map(this.restorable.toReversed().map((point) => [this.backupOf(point)?.storeId, point]));
     const orphans = this.points.filter(({ previousMs }) => previousMs !== 0 && !this.#byTime.has(previousMs));
     const lost = orphans.filter((point) => point !== oldestOfStores.get(this.backupOf(point)?.storeId));
-    return [...new Set(lost.map(({ previousMs }) => previousMs))];
+    return [
+      ...new Set(lost.map(({ previousMs }) => previousMs)),
+      ...(this.missingNewestMs === undefined ? [] : [this.missingNewestMs]),
+    ];
   }
 
   /** Oldest first. */
@@ -116,12 +128,13 @@ export class PointHistory implements PointListing {
     );
   }
 
-  /** Describes the gap in which a time lies, if there is one. The time after the newest point is no gap. */
+  /** Describes the gap in which a time lies, if there is one. The time after the newest point ever written is none. */
   gapAt(timeMs: number): string | undefined {
     const { ranges } = this;
     const index = ranges.findLastIndex(({ fromMs }) => fromMs <= timeMs);
     const [before, after] = [ranges[index], ranges[index + 1]];
-    const isOpenEnded = after === undefined && this.points.at(-1) === this.restorable.at(-1);
+    const isOpenEnded =
+      after === undefined && this.missingNewestMs === undefined && this.points.at(-1) === this.restorable.at(-1);
     if (before === undefined || timeMs <= before.toMs || isOpenEnded) return undefined;
     const end = after === undefined ? 'on' : `to ${timeText(after.fromMs)}`;
     return `no recovery point covers the time from ${timeText(before.toMs)} ${end}`;

@@ -2,6 +2,9 @@
  * The files of recovery points (`docs/internals/formats/backup.md`). A point's name has its times and its predecessor,
  * so that a listing shows the whole history. Files are never replaced: a write with an unknown outcome, or a second
  * follower, only adds a branch, and each point is right on its own branch.
+ *
+ * Only its successor names a point, so each point is followed by an empty *receipt*. The newest receipt reveals the
+ * loss of the newest points.
  */
 import type { CompressedBlock } from '@torc/server/backup/block';
 import { type BackupArchive, decodeBlocks, encodeBlocks } from '../archive.ts';
@@ -19,7 +22,8 @@ const FORMAT_VERSION = 1;
 const PART_BYTES: number = 1024 * 1024;
 const CHECKSUM_CHARS = 64;
 
-const FOLDER = /^points-\d{8}T\d\d$/;
+const FOLDERS = /^(points-\d{8}T\d\d|receipts)$/;
+const RECEIPT_FILE = /^receipts\/(\d+)(\.tmp)?$/;
 const POINT_FILE = /\/(\d+)-(\d+)-(\d+)-(\d+)\.point$/;
 const ANY_FILE = /\/(\d+)-[\d-]+\.(point|data)(\.tmp)?$/;
 
@@ -60,10 +64,23 @@ export interface PointListing {
   readonly points: readonly ListedPoint[];
   /** All files by the time of their point, also those of points that were never finished. */
   readonly files: ReadonlyMap<number, readonly BackupTargetFileInfo[]>;
+  /** The time of the newest point that has been written, if neither it nor a later one exists. */
+  readonly missingNewestMs: number | undefined;
+  /** The names of the receipts before the newest one, oldest first. */
+  readonly outdatedReceipts: readonly string[];
 }
 
 export async function listPoints({ target }: BackupArchive): Promise<PointListing> {
-  const all = (await target.list(FOLDER)).filter(({ name }) => ANY_FILE.test(name));
+  const first = listingOf(await target.list(FOLDERS));
+  const { missingNewestMs } = first;
+  if (missingNewestMs === undefined) return first;
+  // A listing is not atomic, so it can have a new receipt without its point. The next one must have that point.
+  const second = listingOf(await target.list(FOLDERS));
+  return (second.points.at(-1)?.timeMs ?? 0) < missingNewestMs ? second : { ...second, missingNewestMs: undefined };
+}
+
+function listingOf(listed: readonly BackupTargetFileInfo[]): PointListing {
+  const all = listed.filter(({ name }) => ANY_FILE.test(name));
   const files = Map.groupBy(all, ({ name }) => Number(ANY_FILE.exec(name)?.[1]));
   const points = all.flatMap(({ name }): ListedPoint[] => {
     const [, timeMs, takenMs = 0, previousMs = 0, gapFromMs = 0] = POINT_FILE.exec(name)?.map(Number) ?? [];
@@ -71,10 +88,16 @@ export async function listPoints({ target }: BackupArchive): Promise<PointListin
     const sizeBytes = sumBy(files.get(timeMs) ?? [], (file) => file.sizeBytes);
     return [{ timeMs, takenMs, previousMs, gapFromMs, sizeBytes }];
   });
-  return { points: points.sort((a, b) => a.timeMs - b.timeMs), files };
+  points.sort((a, b) => a.timeMs - b.timeMs);
+  const timeOf = (receipt: string): number => Number(RECEIPT_FILE.exec(receipt)?.[1]);
+  const receipts = listed.flatMap(({ name }) => (RECEIPT_FILE.test(name) ? [name] : []));
+  receipts.sort((a, b) => timeOf(a) - timeOf(b));
+  const newestMs = timeOf(receipts.pop() ?? '');
+  const missingNewestMs = newestMs > (points.at(-1)?.timeMs ?? 0) ? newestMs : undefined;
+  return { points, files, missingNewestMs, outdatedReceipts: receipts };
 }
 
-/** Returns the size of the point's files, once they are durable. */
+/** Returns the size of the point's files, once they and its receipt are durable. */
 export async function writePoint(
   archive: BackupArchive,
   times: PointTimes,
@@ -105,6 +128,7 @@ export async function writePoint(
   const lines = Buffer.from(`torc point ${FORMAT_VERSION}\n${JSON.stringify({ name, ...header, parts })}\n`);
   const body = [lines, ...encodeBlocks(rest)];
   await archive.target.put(name, [...body, Buffer.from(sha256Of(...body))]);
+  await archive.target.put(`receipts/${times.timeMs}`, []);
   return sumBy(body, ({ length }) => length) + sumBy(parts, ({ sizeBytes }) => sizeBytes);
 }
 

@@ -132,6 +132,29 @@ test('a missing or damaged point, or a missing backup, is found, and is never pa
   assert.match(await location.problems(), /50000-.*point is damaged/);
 });
 
+test('the loss of the newest points is found, also after pruning, and no time after it is chosen', async () => {
+  const location = await Location.create();
+  await location.delete(location.fileOf(/\/120000-/));
+  await location.prune({ forMs: 100_000 });
+  assert.match(await location.problems(), /00:02:00.000Z is missing/);
+  for (const time of [undefined, 115, 999])
+    assert.match(String(await location.choose(time)), /no recovery point covers .* --at 1970-01-01T00:01:50/);
+  assert.equal(await location.choose(110), 110);
+  await location.addBackup(115, false);
+  assert.match((await chooseState(location.archive)).warnings.join(), /later recovery point .* is missing/);
+  for (const name of location.files.keys()) if (name.endsWith('.point')) await location.delete(name);
+  assert.match(await location.problems(), /00:02:00.000Z is missing/);
+});
+
+test('neither a crash before a receipt nor a listing that overlaps a new point is a loss', async (context) => {
+  const location = await Location.create();
+  const listed = (await location.list(/./)).filter(({ name }) => !name.includes('/120000-'));
+  context.mock.method(location, 'list', async () => listed, { times: 1 });
+  assert.equal(await location.problems(), '');
+  await location.delete('receipts/120000');
+  assert.deepEqual([await location.problems(), await location.choose(undefined)], ['', 120]);
+});
+
 test('pruning at any limit, and again at any later one, keeps every choice since then, and no more', async () => {
   const whole = await Location.create();
   for (const limits of [[5, 25, 30.5, 35, 45, 70, 95, 102, 107, 115, 129], [107], [129]]) {
@@ -141,7 +164,7 @@ test('pruning at any limit, and again at any later one, keeps every choice since
       assert.equal(await location.problems(), '');
       for (let time = since; time < 130; time += 4) assert.equal(await location.choose(time), await whole.choose(time));
     }
-    assert.equal(location.files.size, limits.includes(129) ? 3 : 9);
+    assert.equal(location.files.size, limits.includes(129) ? 4 : 10);
   }
 });
 
