@@ -275,14 +275,24 @@ export class BackupRestorer {
     return differing.filter((one) => !changing.includes(one)).map(({ db }) => db);
   }
 
-  /** Resolves when the change has ended, to the reason if it has failed. The node itself waits only briefly. */
+  /**
+   * Resolves when the change has ended, to the reason if it has failed. The node itself waits only briefly. There is no
+   * time limit, because the change may be queued behind the copy of a large database. The progress line says so.
+   */
   async #changeLayout(databases: readonly number[], layout: string): Promise<string | undefined> {
     const link = this.#link;
     const words = ['TORC.DB', 'LAYOUT', databases.join(), layout];
     const begun = await sendAdminCommandForJson<readonly DatabaseStatus[]>(link.endpoint, ...words);
     if ('refused' in begun) return begun.message;
     const poller = new MembershipChangePoller(link.endpoint);
-    const all = await waitForShardingLayoutChanges(poller, begun, databases, () => link.throwIfCancelled());
+    const all = await waitForShardingLayoutChanges(poller, begun, databases, () => link.throwIfCancelled()).catch(
+      (error: unknown) => {
+        if (!(error instanceof BackupError)) throw error;
+        throw new BackupError(
+          `${error.message}\nNo key was restored. The layout change continues in the background: torc db shows it, and torc db cancel ${databases.join()} ends it`,
+        );
+      },
+    );
     return all.some((one) => databases.includes(one.db) && one.layout !== layout)
       ? 'the change was cancelled'
       : undefined;
