@@ -157,6 +157,21 @@ test('on a full disk, the delete of a missing key is named if its command frees 
   assert.equal(await reader.read(), '1 delete a delete x delete b delete y delete c');
 });
 
+test('on a full disk, a command may delete 16 missing keys for each existing one', async () => {
+  const reader = await Reader.start(3600, { engine: { reserveBytes: 1 << 20 } });
+  await reader.ask('MSET a 1 b 1 c 1');
+  reader.world.fill(0);
+  assert.match(await reader.ask(`SET large ${'x'.repeat(1 << 20)}`), /DISKFULL/);
+  for (const existing of [['a'], ['b', 'c']]) {
+    const del = (missingCount: number): Promise<string> =>
+      reader.ask(
+        ['DEL', ...existing, ...Array.from({ length: missingCount }, (_, at) => `${existing[0]}${at}`)].join(' '),
+      );
+    assert.match(await del(16 * existing.length + 1), /DISKFULL/);
+    assert.equal(await del(16 * existing.length), String(existing.length));
+  }
+});
+
 async function readerWithDamagedHeads(): Promise<Reader> {
   const reader = await Reader.start();
   const { disk, node, scheduler } = reader.world;
