@@ -8,6 +8,9 @@ import { Refusal } from '@torc/base/errors';
 
 const CHUNK_BYTES: number = 64 * 1024;
 
+/** A command with a thousand elements fills several chunks, and new memory costs more than its edits. */
+const KEPT_CHUNKS = 16;
+
 export class PageDraftSpliceJournal {
   /** The encoded splices. `reserve` may replace both views. */
   bytes: Uint8Array;
@@ -16,8 +19,9 @@ export class PageDraftSpliceJournal {
   /** The net number of bytes that the splices add to their pages. */
   grownBytes = 0;
   readonly #firstSplices = ByteRange.of(new Uint8Array(CHUNK_BYTES));
-  readonly #firstChunk = ByteRange.of(new Uint8Array(CHUNK_BYTES));
-  #chunk: ByteRange = this.#firstChunk;
+  #chunk: ByteRange = ByteRange.of(new Uint8Array(CHUNK_BYTES));
+  readonly #keptChunks: ByteRange[] = [this.#chunk];
+  #chunkIndex = 0;
   #chunkEnd = 0;
   readonly #maxBytes: number;
 
@@ -27,12 +31,12 @@ export class PageDraftSpliceJournal {
     this.words = this.#firstSplices.words;
   }
 
-  /** Invalidates all drafts, and releases the memory that a large write set has added. */
+  /** Invalidates all drafts, and releases most of the memory that a large write set has added. */
   clear(): void {
     this.end = 0;
     this.grownBytes = 0;
     this.#chunkEnd = 0;
-    if (this.#chunk !== this.#firstChunk) this.#chunk = this.#firstChunk;
+    if (this.#chunkIndex > 0) this.#beginChunk(0);
     if (this.bytes === this.#firstSplices.bytes) return;
     this.bytes = this.#firstSplices.bytes;
     this.words = this.#firstSplices.words;
@@ -49,10 +53,7 @@ export class PageDraftSpliceJournal {
   /** Returns a buffer with arbitrary contents, which is valid until `clear`. */
   allocate(sizeBytes: number): ByteRange {
     if (sizeBytes > CHUNK_BYTES / 8) return ByteRange.of(new Uint8Array(sizeBytes));
-    if (this.#chunkEnd + sizeBytes > CHUNK_BYTES) {
-      this.#chunk = ByteRange.of(new Uint8Array(CHUNK_BYTES));
-      this.#chunkEnd = 0;
-    }
+    if (this.#chunkEnd + sizeBytes > CHUNK_BYTES) this.#beginChunk(this.#chunkIndex + 1);
     const start = this.#chunkEnd;
     this.#chunkEnd += sizeBytes;
     return new ByteRange(this.#chunk.bytes, this.#chunk.words, start, this.#chunkEnd);
@@ -65,6 +66,13 @@ export class PageDraftSpliceJournal {
       'value-too-long',
       `a command or transaction may change at most ${this.#maxBytes} bytes of collections; nothing was written`,
     );
+  }
+
+  #beginChunk(index: number): void {
+    this.#chunk = this.#keptChunks[index] ?? ByteRange.of(new Uint8Array(CHUNK_BYTES));
+    if (index < KEPT_CHUNKS) this.#keptChunks[index] = this.#chunk;
+    this.#chunkIndex = index;
+    this.#chunkEnd = 0;
   }
 
   #grow(sizeBytes: number): void {

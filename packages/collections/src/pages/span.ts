@@ -55,15 +55,18 @@ export class ByteSpan {
     return this.compareWith(other.bytes, other.words, other.start, other.end);
   }
 
-  /** Like `compare`. Keys often share their beginning, such as a time, so equal words are skipped first. */
+  /** Like `compare`. It compares big-endian words, of which the last overlaps the one before it. */
   compareWith(bytes: Uint8Array, words: DataView | undefined, start: number, end: number): number {
     const own = this.words;
-    let at = 0;
-    if (own !== undefined && words !== undefined) {
-      const last = Math.min(this.end - this.start, end - start) - 4;
-      while (at <= last && own.getInt32(this.start + at, true) === words.getInt32(start + at, true)) at += 4;
+    const last = Math.min(this.end - this.start, end - start) - 4;
+    if (own === undefined || words === undefined || last < 0)
+      return compareBytes(this.bytes, this.start, this.end, bytes, start, end);
+    for (let at = 0; ; at = Math.min(at + 4, last)) {
+      const a = own.getUint32((this.start + at) | 0);
+      const b = words.getUint32((start + at) | 0);
+      if (a !== b) return a < b ? -1 : 1;
+      if (at === last) return this.end - this.start - (end - start);
     }
-    return compareBytes(this.bytes, this.start + at, this.end, bytes, start + at, end);
   }
 }
 

@@ -106,8 +106,12 @@ export function valueLength(leaf: Node, index: number): number {
 export function compareWithEntry(key: ByteSpan, leaf: Node, index: number): number {
   const bodyAt = leaf.bodyAt(index);
   const keyEnd = bodyAt + inlineKeyLength(leaf, index);
-  if (overflowKeyBytes(leaf, index, bodyAt) === 0) return key.compareWith(leaf.bytes, leaf.words, bodyAt, keyEnd);
-  const order = key.slice(0, Math.min(key.length, MAX_KEY_PREFIX_BYTES)).compare(leaf.span(bodyAt, keyEnd));
+  const isWhole = keyEnd - bodyAt < MAX_KEY_PREFIX_BYTES || overflowKeyBytes(leaf, index, bodyAt) === 0;
+  return isWhole ? key.compareWith(leaf.bytes, leaf.words, bodyAt, keyEnd) : compareWithStub(key, leaf, index, bodyAt);
+}
+
+function compareWithStub(key: ByteSpan, leaf: Node, index: number, bodyAt: number): number {
+  const order = key.slice(0, Math.min(key.length, MAX_KEY_PREFIX_BYTES)).compare(inlineKey(leaf, index, bodyAt));
   return order === 0 ? key.compare(keyOf(leaf, index, bodyAt)) : order;
 }
 

@@ -28,14 +28,16 @@ function slotPrefix(node: Node, index: number): number {
  * because the processor could not predict a branch.
  */
 function firstSlotWithPrefix({ words, slotBytes, slotCount, start }: Node, first: number, prefix: number): number {
-  const beforeSlots = start + NODE_HEADER_BYTES - slotBytes;
-  let low = first;
-  for (let count = slotCount - first; count > 0; count >>>= 1) {
-    const half = (count + 1) >>> 1;
-    const other = words.getUint32((beforeSlots + Math.imul(low + half, slotBytes)) | 0) >>> 1;
-    low += half & ((other - prefix) >> 31);
+  // Both sizes of a slot are powers of two.
+  const slotBits = 31 - Math.clz32(slotBytes);
+  const beforeSlots = (start + NODE_HEADER_BYTES - slotBytes) | 0;
+  let at = (beforeSlots + (first << slotBits)) | 0;
+  for (let count = slotCount - first; count > 0; count >>= 1) {
+    const halfBytes = ((count + 1) >> 1) << slotBits;
+    const other = words.getInt32((at + halfBytes) | 0) >>> 1;
+    at = (at + (halfBytes & ((other - prefix) >> 31))) | 0;
   }
-  return low;
+  return (at - beforeSlots) >> slotBits;
 }
 
 /** Finds the first entry whose key is at least `key`, and returns whether it is equal. */

@@ -27,8 +27,11 @@ export class FieldExpiries {
   readonly #tree: Tree;
   /** The cursor of the last `get`. `set` uses it to edit that field's entry without a second search. */
   #byField: Cursor | undefined;
-  /** The edits of the entries sorted by time that `set` has not made yet. */
-  #byTime: EditQueue | undefined;
+  /**
+   * The edits of the entries sorted by time that `set` has not made yet. A command usually gives all its fields the
+   * same time. The entries of that time have their own queue, because two runs sort faster apart than interleaved.
+   */
+  #byTime: { readonly firstMs: number; readonly ofFirst: EditQueue; readonly others: EditQueue } | undefined;
 
   constructor(tree: Tree) {
     this.#tree = tree;
@@ -87,21 +90,26 @@ export class FieldExpiries {
    */
   set(field: ByteSpan, expiresAtMs: number, oldMs: number = this.get(field)): number {
     if (oldMs === expiresAtMs) return oldMs;
-    const byTime = (this.#byTime ??= new EditQueue(this.#tree));
     if (expiresAtMs === 0) (this.#byField as Cursor).remove();
     else {
       const key = timeKey(expiresAtMs, field);
       if (oldMs === 0) this.#tree.put(fieldKey(field), key.slice(1, TIME_KEY_BYTES));
       else (this.#byField as Cursor).replace(key.slice(1, TIME_KEY_BYTES));
-      byTime.put(key, EMPTY_SPAN);
+      this.#queueOf(expiresAtMs).put(key, EMPTY_SPAN);
     }
-    if (oldMs !== 0) byTime.delete(timeKey(oldMs, field));
+    if (oldMs !== 0) this.#queueOf(oldMs).delete(timeKey(oldMs, field));
     return oldMs;
   }
 
   /** Completes the calls of `set`. The methods that count or look up times call it too. */
   flush(): void {
-    this.#byTime?.flush();
+    this.#byTime?.others.flush();
+    this.#byTime?.ofFirst.flush();
+  }
+
+  #queueOf(timeMs: number): EditQueue {
+    this.#byTime ??= { firstMs: timeMs, ofFirst: new EditQueue(this.#tree), others: new EditQueue(this.#tree) };
+    return timeMs === this.#byTime.firstMs ? this.#byTime.ofFirst : this.#byTime.others;
   }
 
   #keyAt(rank: number): ByteSpan {

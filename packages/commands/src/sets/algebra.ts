@@ -68,8 +68,8 @@ function* filter(
     const member = map.field();
     let passes: boolean | undefined = true;
     for (let at = 0; at < others.length && passes === true; at += 1) {
+      if (at > 0 && pace.shouldYield(member.length)) yield;
       passes = probe(others[at] as SetCollection, member, isIn);
-      if (passes === true && pace.shouldYield(member.length)) yield;
     }
     if (passes === undefined) misses += 1;
     else if (passes && misses === 0) emit(member);

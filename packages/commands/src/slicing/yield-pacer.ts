@@ -3,15 +3,15 @@
 /** The number of entries, elements or members that a sliced command handles between two yields. */
 export const ENTRIES_PER_YIELD = 64;
 
-/** An element counts once more for each multiple of this size. */
-const BYTES_PER_WORK = 4096;
+/** An element counts once more for each 4 KiB. */
+const WORK_BYTES_BITS = 12;
 
 export class YieldPacer {
   #work = 0;
 
   /** Counts one element, and returns whether the command should yield now. */
   shouldYield(elementBytes: number): boolean {
-    this.#work += 1 + Math.floor(elementBytes / BYTES_PER_WORK);
+    this.#work += 1 + (elementBytes >> WORK_BYTES_BITS);
     if (this.#work < ENTRIES_PER_YIELD) return false;
     this.#work = 0;
     return true;

@@ -94,13 +94,13 @@ export function* intersection(
     // A count needs no scores.
     let score: number | undefined = result === undefined ? 0 : orZero(members.score * weight);
     for (let at = 0; at < others.length && score !== undefined; at += 1) {
+      if (at > 0 && pace.shouldYield(member.length)) yield;
       const other = others[at] as WeightedSetOperationInput;
       if (result === undefined) score = other.source?.has(member) === true ? 0 : undefined;
       else {
         const found = other.source?.score(member);
         score = found === undefined ? undefined : aggregated(aggregate, score, found * other.weight);
       }
-      if (pace.shouldYield(member.length)) yield;
     }
     if (score !== undefined) {
       count += 1;
@@ -119,8 +119,8 @@ export function* difference({ inputs }: SetOperationRequest, result: SetOperatio
     const { member } = members;
     let isKept = true;
     for (let at = 0; at < others.length && isKept; at += 1) {
+      if (at > 0 && pace.shouldYield(member.length)) yield;
       isKept = (others[at] as SetOperationInput).score(member) === undefined;
-      if (pace.shouldYield(member.length)) yield;
     }
     if (isKept) result.queueNew(member, members.score);
     if (pace.shouldYield(member.length)) yield;
