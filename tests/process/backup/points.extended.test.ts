@@ -139,13 +139,22 @@ describe('torc backup follow on a standalone node', { timeout: 600_000 }, () => 
     await location.archive.target.delete(pointFileName(newest));
     const report = JSON.parse(await torc('verify truncated --json', 1, 1)) as Record<string, unknown>;
     const problem = `the recovery point ${timeText(newest.timeMs)} is missing`;
-    assert.deepEqual([report['verifiedUntilMs'], report['problems']], [previous.timeMs, [problem]]);
-    assert.match(await torc('list truncated', 1, 1), /^not covered: the newest recovery points are missing/m);
+    const advice = "to accept the loss, delete the location's folder point-receipts";
+    assert.deepEqual([report['verifiedUntilMs'], report['problems']], [previous.timeMs, [`${problem}: ${advice}`]]);
+    const listed = JSON.parse(await torc('list truncated --json', 1, 1)) as Record<string, unknown>;
+    assert.equal(listed['missingNewestMs'], newest.timeMs);
+    assert.match(
+      await torc('list truncated', 1, 1),
+      /^not covered: the newest recovery points are missing.*\n.* point-receipts$/m,
+    );
     assert.match(await torc('restore truncated', target.port, 1), /no recovery point covers/);
     await location.follow(node.port);
+    await location.nextPoint(node.port);
     await location[Symbol.asyncDispose]();
     assert.ok(location.lines.includes(problem));
+    assert.equal((await location.history()).ranges.length, 2);
     await torc('verify truncated', 1);
+    await assert.rejects(location.restore(newest.timeMs, target.port), /no recovery point covers/);
   });
 
   test('unfollow stops only the feeds that are confirmed, and a later follower misses nothing', async () => {

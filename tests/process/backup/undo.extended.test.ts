@@ -13,6 +13,7 @@ import { BackupRestorer } from '@torc/cli/backup/restore';
 import { stateOfBackup } from '@torc/cli/backup/stored-state';
 import { restoreReportText } from '@torc/cli/backup/summary';
 import { type UndoOptions, UndoPlan } from '@torc/cli/backup/undo/undo';
+import { undoFailureText } from '@torc/cli/backup/undo/undo-text';
 import { findUndoPoints } from '@torc/cli/backup/undo/undo-points';
 import type { UndoWindow } from '@torc/cli/backup/undo/verdict';
 import { DEFAULT_BUCKETS } from '@torc/node/bucket';
@@ -212,8 +213,12 @@ for (const [conflict, isRestarted] of [
     if (isRestarted) await run(['TORC.FEED', 'START']);
     await assert.rejects(
       plan.apply(() => {}),
-      /feed of database 1 has been stopped or restarted/,
+      ({ message }: Error) =>
+        /feed of database 1 has been stopped or restarted.*\n.* Restore into another store/.test(
+          undoFailureText(message, window),
+        ),
     );
+    assert.match(undoFailureText('stopped by a signal', window), /repeat it with --from/);
     assert.equal((await readAllKeys(store.node.port)).has('1 string:1'), false);
   });
 }

@@ -38,9 +38,11 @@ export async function chooseState(archive: BackupArchive, id?: string, atMs?: nu
   }
   const manifest = await archive.choose(id);
   const newestMs = history?.missingNewestMs ?? history?.points.at(-1)?.timeMs;
+  const hasMissingState = (manifest.point?.timeMs ?? 0) >= (history?.missingNewestMs ?? Infinity);
   if (
     history === undefined ||
     newestMs === undefined ||
+    hasMissingState ||
     (!manifest.point && manifest.startedMs > (history.restorable.at(-1)?.timeMs ?? 0))
   )
     return { manifest, warnings: backupWarnings(manifest, history) };

@@ -5,6 +5,7 @@ import type { BackupArchive } from './archive.ts';
 import { DamagedBackup } from './backup-error.ts';
 import { type Manifest, backupPartsOf } from './manifest.ts';
 import type { CoveredRange, PointHistory } from './points/history.ts';
+import { MISSING_NEWEST_ADVICE } from './points/point-file.ts';
 import type { RestoreReport } from './restore.ts';
 import { storeIdText } from './store-id.ts';
 import { spanText, timeText } from './times.ts';
@@ -107,7 +108,10 @@ export function coveredRangesText(
       `not covered: the newest ${countWithNounText(pendingCount, 'recovery point')}, whose backup or an earlier point is unfinished or missing`,
     );
   if (missingNewestMs !== undefined)
-    ends.push(`not covered: the newest recovery points are missing, up to ${timeText(missingNewestMs)}`);
+    ends.push(
+      `not covered: the newest recovery points are missing, up to ${timeText(missingNewestMs)}`,
+      MISSING_NEWEST_ADVICE,
+    );
   if (ends.length === 0)
     ends.push(
       `the newest recovery point is ${spanText(nowMs - (last?.toMs ?? 0))} old; none is added while nothing changes`,

@@ -21,7 +21,7 @@ import { PointHistory } from '../backup/points/history.ts';
 import { unfollow } from '../backup/points/unfollow.ts';
 import { ScratchTarget } from '../backup/points/scratch-target.ts';
 import { findDamagedPoints } from '../backup/points/verify-points.ts';
-import { explainedTimeText, parseTime, spanText, timeText } from '../backup/times.ts';
+import { explainedTimeText, parseTime, spanText } from '../backup/times.ts';
 import {
   coveredRangesText,
   undeliveredHintWarnings,
@@ -35,7 +35,7 @@ import { findDamage } from '../backup/verify.ts';
 import { requireCurrentRelease } from '../backup/live-keys.ts';
 import { UndoPlan, type UndoResult } from '../backup/undo/undo.ts';
 import { findUndoPoints } from '../backup/undo/undo-points.ts';
-import { undoPlanText, undoReportOf, undoResultText } from '../backup/undo/undo-text.ts';
+import { undoFailureText, undoPlanText, undoReportOf, undoResultText } from '../backup/undo/undo-text.ts';
 import type { UndoWindow } from '../backup/undo/verdict.ts';
 import { confirm } from '../confirm.ts';
 import { parseDatabasesArgument } from '../flags/database-list.ts';
@@ -163,7 +163,7 @@ export function backupCommand(): Command {
   const command = new Command('backup')
     .summary('back up once or continuously, restore, or undo a mistake')
     .description(
-      'Back up a node or a ring while it serves, and restore the backup into a node or a ring of any size. A backup stores only the changes since the newest one in its location, and can be restored by itself. The action follow keeps running, and adds a recovery point every few seconds. With those, undo returns the keys that changed in a window of time to their earlier state, on the running store. After the last follower has been stopped for good, unfollow lists the change feeds, and stops them once you confirm. Use --databases to spare the feeds that other programs read. On a standalone node or with siblings, undo needs those feeds to recreate deleted keys.',
+      'Back up a node or a ring while it serves, and restore the backup into a node or a ring of any size. A backup stores only the changes since the newest one in its location, and can be restored by itself. The action follow keeps running, and adds a recovery point every few seconds. With those, undo returns the keys that changed in a window of time to their earlier state, on the running store. After the last follower has been stopped for good, unfollow lists the change feeds, and stops them once you confirm. The option --databases names the feeds to stop: leave out any that other programs read. On a standalone node or with siblings, undo needs the feeds to recreate deleted keys.',
     )
     .addArgument(new Argument('<action>').choices([...Object.keys(ACTIONS), 'unfollow']))
     .argument('[location]', 'a directory, or s3://bucket/prefix; unfollow takes none')
@@ -311,8 +311,9 @@ async function list(archive: BackupArchive, flags: BackupFlags): Promise<number>
     backups.length === 0 ? `there is no backup in ${archive.target.location}` : backupListText(backups).trimEnd(),
     ...(history.isEmpty ? [] : [coveredRangesText(history, Date.now())]),
   ];
-  printReport(flags, { backups, covered: history.ranges }, texts.join('\n\n'));
-  return history.missingNewestMs !== undefined || backups.some(({ state }) => state === 'damaged') ? EXIT_FAILED : 0;
+  const { ranges: covered, missingNewestMs } = history;
+  printReport(flags, { backups, covered, missingNewestMs }, texts.join('\n\n'));
+  return missingNewestMs !== undefined || backups.some(({ state }) => state === 'damaged') ? EXIT_FAILED : 0;
 }
 
 async function verify(archive: BackupArchive, flags: BackupFlags): Promise<number> {
@@ -410,15 +411,14 @@ async function applyUndo(
   plan: UndoPlan,
   link: NodeConnections,
   { target }: BackupArchive,
-  { fromMs, toMs }: UndoWindow,
+  window: UndoWindow,
 ): Promise<UndoResult> {
   cancelOnSignal(link, target);
   try {
     return await withProgress('undoing', undefined, (add) => plan.apply(add));
   } catch (error) {
     if (!(error instanceof BackupError)) throw error;
-    const again = `--from ${timeText(fromMs)} --to ${timeText(toMs)}`;
-    throw new BackupError(`${error.message}\nThe undo is incomplete. To continue it, repeat it with ${again}`);
+    throw new BackupError(undoFailureText(error.message, window));
   }
 }
 

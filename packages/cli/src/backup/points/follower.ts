@@ -77,6 +77,8 @@ export class BackupFollower {
   #branch: Branch | undefined;
   /** The latest time whose state is known to be that of a point. */
   #confirmedMs = 0;
+  /** The time of the newest point, if that was missing at the start. */
+  #missingMs = 0;
   #background: { readonly link: NodeConnections; readonly done: Promise<void> } | undefined;
   #backupRetry = { failures: 0, dueMs: 0 };
   #pruneDueMs = 0;
@@ -128,6 +130,7 @@ export class BackupFollower {
     const history = await PointHistory.read(archive);
     const newest = history.points.at(-1);
     this.#confirmedMs = newest?.timeMs ?? 0;
+    this.#missingMs = history.missingNewestMs ?? 0;
     if (history.missingNewestMs !== undefined)
       this.#options.warn(`the recovery point ${timeText(history.missingNewestMs)} is missing`);
     if (newest === undefined || history.backupOf(newest) === undefined || this.#takesOver) return;
@@ -269,7 +272,9 @@ export class BackupFollower {
     changes: EntryReader | undefined,
   ): Promise<number> {
     const isLate = timeMs - this.#confirmedMs > Math.max(MIN_GAP_MS, 3 * this.#options.intervalMs);
-    const gapFromMs = isLate && (previous === undefined || changes !== undefined) ? this.#confirmedMs : 0;
+    const followsLoss = this.#confirmedMs < this.#missingMs;
+    const gapFromMs =
+      followsLoss || (isLate && (previous === undefined || changes !== undefined)) ? this.#confirmedMs : 0;
     const times: PointTimes = { timeMs, takenMs, previousMs: previous?.pointMs ?? 0, gapFromMs };
     const header = { cursors, backup: previous?.backup?.id ?? null, settings, hints, unreachable };
     return writePoint(this.#archive, times, header, changes);

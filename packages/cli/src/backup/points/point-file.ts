@@ -22,10 +22,14 @@ const FORMAT_VERSION = 1;
 const PART_BYTES: number = 1024 * 1024;
 const CHECKSUM_CHARS = 64;
 
-const FOLDERS = /^(points-\d{8}T\d\d|receipts)$/;
-const RECEIPT_FILE = /^receipts\/(\d+)(\.tmp)?$/;
+/** It sorts before the points, so that a copy in the order of names has the point of each receipt. */
+const RECEIPTS_FOLDER = 'point-receipts';
+const FOLDERS = new RegExp(String.raw`^(points-\d{8}T\d\d|${RECEIPTS_FOLDER})$`);
+const RECEIPT_FILE = new RegExp(String.raw`^${RECEIPTS_FOLDER}/(\d+)(\.tmp)?$`);
 const POINT_FILE = /\/(\d+)-(\d+)-(\d+)-(\d+)\.point$/;
 const ANY_FILE = /\/(\d+)-[\d-]+\.(point|data)(\.tmp)?$/;
+
+export const MISSING_NEWEST_ADVICE: string = `to accept the loss, delete the location's folder ${RECEIPTS_FOLDER}`;
 
 /** All are in ms since 1970, by the follower's clock. */
 export interface PointTimes {
@@ -128,7 +132,7 @@ export async function writePoint(
   const lines = Buffer.from(`torc point ${FORMAT_VERSION}\n${JSON.stringify({ name, ...header, parts })}\n`);
   const body = [lines, ...encodeBlocks(rest)];
   await archive.target.put(name, [...body, Buffer.from(sha256Of(...body))]);
-  await archive.target.put(`receipts/${times.timeMs}`, []);
+  await archive.target.put(`${RECEIPTS_FOLDER}/${times.timeMs}`, []);
   return sumBy(body, ({ length }) => length) + sumBy(parts, ({ sizeBytes }) => sizeBytes);
 }
 

@@ -5,7 +5,7 @@ import { type BackupPart, backupPartsOf } from '../manifest.ts';
 import { timeText } from '../times.ts';
 import { problemsOf } from '../verify.ts';
 import type { PointHistory } from './history.ts';
-import { type ListedPoint, readPoint } from './point-file.ts';
+import { type ListedPoint, MISSING_NEWEST_ADVICE, readPoint } from './point-file.ts';
 
 const FILES_AT_ONCE = 16;
 
@@ -16,7 +16,12 @@ export async function findDamagedPoints(
   onRead: (sizeBytes: number) => void,
 ): Promise<string[]> {
   const ids = new Set(history.backups.map(({ id }) => id));
-  const problems = new Set(history.missingTimes.map((timeMs) => `the recovery point ${timeText(timeMs)} is missing`));
+  const problems = new Set(
+    history.missingTimes.map((timeMs) => {
+      const advice = timeMs === history.missingNewestMs ? `: ${MISSING_NEWEST_ADVICE}` : '';
+      return `the recovery point ${timeText(timeMs)} is missing${advice}`;
+    }),
+  );
   const check = async (work: Promise<unknown>): Promise<void> => {
     for (const problem of await problemsOf(work)) problems.add(problem);
   };

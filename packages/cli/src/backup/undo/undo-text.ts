@@ -1,7 +1,7 @@
 /** The plan and the result of `torc backup undo`, as text and as JSON. */
 import { formatBytesQuotedIfNeeded } from '@torc/server/bytes-text';
 import { countWithNounText } from '../../table.ts';
-import { explainedTimeText } from '../times.ts';
+import { explainedTimeText, timeText } from '../times.ts';
 import type { KeyList, ListedKeys } from './key-list.ts';
 import type { UndoLists, UndoResult } from './undo.ts';
 import type { UndoWindow } from './verdict.ts';
@@ -86,4 +86,12 @@ function listLines(verb: string, { count, names }: KeyList, reason: string, maxE
     ...examples,
     ...(more > 0 ? [`    and ${more.toLocaleString('en-US')} more, which --json lists`] : []),
   ];
+}
+
+/** After an interruption of a feed (`isUnchangedSincePlan`), a repetition would be refused. */
+export function undoFailureText(message: string, { fromMs, toMs }: UndoWindow): string {
+  const advice = message.includes('has been stopped or restarted during the undo')
+    ? 'Restore into another store, and copy the keys that you need'
+    : `To continue it, repeat it with --from ${timeText(fromMs)} --to ${timeText(toMs)}`;
+  return `${message}\nThe undo is incomplete. ${advice}`;
 }

@@ -146,12 +146,35 @@ test('the loss of the newest points is found, also after pruning, and no time af
   assert.match(await location.problems(), /00:02:00.000Z is missing/);
 });
 
+test('a backup of the missing newest point is chosen, even if no point is left', async () => {
+  const location = await Location.create();
+  const id = await location.addBackup(120, true);
+  for (const lost of [/\/120000-/, /\.point$/]) {
+    for (const name of location.files.keys()) if (lost.test(name)) await location.delete(name);
+    const { manifest, lineage, warnings } = await chooseState(location.archive);
+    assert.deepEqual([manifest.id, lineage, warnings], [id, undefined, []]);
+  }
+});
+
+test('the loss of the newest points can be accepted by deleting the folder that the message names', async () => {
+  const location = await Location.create();
+  await location.delete(location.fileOf(/\/120000-/));
+  const folder = /delete the location's folder (\S+)/.exec(await location.problems())?.[1];
+  for (const name of location.files.keys()) if (name.startsWith(`${folder}/`)) await location.delete(name);
+  assert.deepEqual([await location.problems(), await location.choose(undefined)], ['', 110]);
+});
+
+test('a copy in the order of names reaches the receipts before the points', async () => {
+  const location = await Location.create();
+  assert.ok(location.fileOf(/receipts\/120000$/) < location.fileOf(/\/10000-/));
+});
+
 test('neither a crash before a receipt nor a listing that overlaps a new point is a loss', async (context) => {
   const location = await Location.create();
   const listed = (await location.list(/./)).filter(({ name }) => !name.includes('/120000-'));
   context.mock.method(location, 'list', async () => listed, { times: 1 });
   assert.equal(await location.problems(), '');
-  await location.delete('receipts/120000');
+  await location.delete('point-receipts/120000');
   assert.deepEqual([await location.problems(), await location.choose(undefined)], ['', 120]);
 });
 
