@@ -50,6 +50,18 @@ function entriesOf(tree: Tree): Entry[] {
   return forwards;
 }
 
+/** One cursor looks for present and absent keys, which often lie in the leaf of the previous one. */
+function assertNearbySeeks(tree: Tree, model: readonly Entry[], random: SimRandom): void {
+  const keys = model.map(([key]) => key);
+  const sought = [...keys, ...keys.map(() => drawKey(random))].sort();
+  const cursor = tree.cursor();
+  for (const key of [...sought, ...sought.toReversed()]) {
+    const rank = keys.filter((other) => other < key).length;
+    assert.deepEqual([cursor.find(span(key)), cursor.rank()], [keys[rank] === key, rank]);
+    if (random.below(4) === 0) cursor.next();
+  }
+}
+
 function editSorted(collection: Collection, model: Entry[], random: SimRandom, grows: boolean): void {
   const tree = collection.tree(0);
   const key = !grows && model.length > 0 ? (model[random.below(model.length)] as Entry)[0] : drawKey(random);
@@ -137,6 +149,7 @@ function compareWithArray(sizes: TreeSizeLimits, seed: number, edit: typeof edit
     if (step % 20 !== 0) continue;
     store.check();
     assert.deepEqual(entriesOf(store.open().tree(0)), model, `seed ${seed}, step ${step}`);
+    if (edit !== editList) assertNearbySeeks(store.open().tree(0), model, random);
   }
   store.run((collection) => {
     collection.trim(0, 0, model.length);

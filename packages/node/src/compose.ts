@@ -324,9 +324,8 @@ function newRecordStore(
   const lineageFloor = ports.probe.planted('lineage-floor-not-raised') ? 0 : stamps.last + 1;
   const { limits, buckets, advice } = options;
   const treeSizes = treeSizesOf(ports, options);
-  const random = ports.random.fork('collections');
   const runSize = new RunSizeMeter(ports.clock, engine, parts.workMemory);
-  const deps = { engine, stamps, clock, limits, advice, buckets, treeSizes, random, runSize, probe: ports.probe };
+  const deps = { engine, stamps, clock, limits, advice, buckets, treeSizes, runSize, probe: ports.probe };
   return new RecordStore({ ...deps, monotonicClock: ports.clock, ...recordBugs(ports) }, { actor, lineageFloor });
 }
 

@@ -37,3 +37,10 @@ export function keyHash(
 ): number {
   return halfSipHash13(bytes, start, end, key0, key1 ^ bucket);
 }
+
+/** Returns a second secret of the directory, as two 32-bit words. It reveals nothing about the hash of any key. */
+export function derivedSecret({ hashKey0, hashKey1 }: KeyHashSeed): [number, number] {
+  // No bucket has more than 16 bits.
+  const wordOf = (index: number): number => keyHash(2 ** 16 + index, new Uint8Array(0), 0, 0, hashKey0, hashKey1) | 0;
+  return [wordOf(0), wordOf(1)];
+}

@@ -15,6 +15,7 @@ import { Node } from './node.ts';
 import { removeNodeSlots } from './removal.ts';
 import type { Root } from './root.ts';
 import {
+  isLeafAround,
   searchLeafLinearly,
   searchInner,
   searchLeaf,
@@ -58,7 +59,8 @@ export class Cursor {
   /** Moves to the entry with this key. If there is none, returns false, and `insert` will put the key in its place. */
   find(key: ByteSpan): boolean {
     const prefix = searchPrefixOf(key);
-    let node = this.#openRoot();
+    // A search for a nearby key, as in an intersection, stays in its leaf.
+    let node = this.#isPathOpen() && isLeafAround(this.#leaf, prefix) ? this.#leaf : this.#openRoot();
     while (node.level > 0) {
       searchInner(node, key, prefix);
       node = this.#descend();
@@ -235,15 +237,19 @@ export class Cursor {
     return { page, level, count };
   }
 
+  /** The path through a collection that has never been edited stays open. */
+  #isPathOpen(): boolean {
+    const { head } = this.#root;
+    if (head.edits !== 0 || this.#headEdits !== 0) return false;
+    head.assertNotReleased();
+    return true;
+  }
+
   #openRoot(): Node {
     const { edits, head } = this.#root;
     const node = this.#path[0] as Node;
     this.#depth = 0;
-    // The path through a collection that has never been edited is still open.
-    if (head.edits === 0 && this.#headEdits === 0) {
-      head.assertNotReleased();
-      return (this.#leaf = node);
-    }
+    if (this.#isPathOpen()) return (this.#leaf = node);
     if (this.#treeEdits !== edits) {
       this.#treeEdits = edits;
       this.#unsortedFinds = 0;

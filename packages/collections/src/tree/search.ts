@@ -58,6 +58,12 @@ export function searchLeaf(leaf: Node, key: ByteSpan, prefix: number): boolean {
   return false;
 }
 
+/** Whether the node is a leaf that has both lower and higher prefixes, so that a key with this one belongs into it. */
+export function isLeafAround(node: Node, prefix: number): boolean {
+  const { level, slotCount } = node;
+  return level === 0 && slotCount > 1 && prefix < slotPrefix(node, slotCount - 1) && prefix > slotPrefix(node, 0);
+}
+
 export function compareWithSlot(key: ByteSpan, prefix: number, leaf: Node, index: number): number {
   return prefix - slotPrefix(leaf, index) || compareWithEntry(key, leaf, index);
 }

@@ -96,8 +96,12 @@ export class SortedSet {
 
   /** Unlike `score`, it does not prepare a `put` or `delete`. */
   has(member: ByteSpan): boolean {
-    const index = this.collection.head.isHashed ? this.#index() : undefined;
-    return index?.count === this.count ? index.find(member) : this.score(member) !== undefined;
+    return this.exactIndex?.find(member) ?? this.score(member) !== undefined;
+  }
+
+  /** The index, if it has exactly the members. The other methods of this class move its cursor. */
+  get exactIndex(): FieldValueMap | undefined {
+    return this.collection.head.isHashed && this.#index().count === this.count ? this.#index() : undefined;
   }
 
   /** Adds the member that was just passed to `score`, or changes its score. It must not point into this collection. */
@@ -132,7 +136,7 @@ export class SortedSet {
 
   /** Runs `work`, which may only call `score`, `put` and `delete`. That is faster if many scores are close together. */
   inBatch<T>(work: () => T): T {
-    if (!this.collection.head.isHashed || this.#index().count !== this.count) return work();
+    if (this.exactIndex === undefined) return work();
     this.#isInBatch = true;
     const result = work();
     this.#isInBatch = false;

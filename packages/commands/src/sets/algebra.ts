@@ -81,7 +81,7 @@ function* filter(
   if (misses > 0) throw RECORDS_MISSING;
 }
 
-/** Returns `undefined` if a page is missing. The set stays usable, because each lookup starts from its root. */
+/** Returns `undefined` if a page is missing. The set stays usable, because the next lookup starts from its root. */
 function probe(set: SetCollection, member: ByteSpan, isIn: boolean): boolean | undefined {
   try {
     return set.has(member) === isIn;

@@ -1,5 +1,6 @@
 /** Computes unions, intersections and differences of sorted sets and sets, by walking some and probing the others. */
 import type { Collection } from '@torc/collections/collection';
+import type { FieldValueMap } from '@torc/collections/field-value-map';
 import type { ByteSpan } from '@torc/collections/pages/span';
 import { SetCollection } from '@torc/collections/types/set';
 import { YieldPacer } from '../slicing/yield-pacer.ts';
@@ -9,6 +10,7 @@ import type { TimeSlicedSteps } from '../slicing/sliced.ts';
 export interface SetOperationInput {
   readonly collection: Collection;
   readonly count: number;
+  readonly exactIndex?: FieldValueMap | undefined;
   score(member: ByteSpan): number | undefined;
   has(member: ByteSpan): boolean;
   from(rank: 0): { next(): boolean; readonly member: ByteSpan; readonly score: number };
@@ -39,27 +41,34 @@ export interface SetOperationRequest {
 /** Presents a set as a sorted set whose scores are all 1. */
 export function unsortedSetAsOperationInput(collection: Collection): SetOperationInput {
   const set = new SetCollection(collection);
-  const { map } = set;
   return {
     collection,
     count: set.count,
     score: (member) => (set.has(member) ? 1 : undefined),
     has: (member) => set.has(member),
-    from(): ReturnType<SetOperationInput['from']> {
-      let isStarted = false;
-      return {
-        score: 1,
-        get member(): ByteSpan {
-          return map.field();
-        },
-        next(): boolean {
-          if (isStarted) return map.cursor.next();
-          isStarted = true;
-          return map.cursor.seekRank(0);
-        },
-      };
-    },
+    from: () => new FieldWalk(set.map),
   };
+}
+
+/** Walks the fields of a map as members with the score 1. */
+class FieldWalk {
+  readonly score = 1;
+  readonly #map: FieldValueMap;
+  #isStarted = false;
+
+  constructor(map: FieldValueMap) {
+    this.#map = map;
+  }
+
+  get member(): ByteSpan {
+    return this.#map.field();
+  }
+
+  next(): boolean {
+    if (this.#isStarted) return this.#map.cursor.next();
+    this.#isStarted = true;
+    return this.#map.cursor.seekRank(0);
+  }
 }
 
 export function* union({ inputs, aggregate }: SetOperationRequest, result: SetOperationOutput): TimeSlicedSteps {
@@ -89,9 +98,11 @@ export function* intersection(
   ];
   const pace = new YieldPacer();
   let count = 0;
-  for (const members = source?.from(0); count < limit && members?.next() === true;) {
+  // A count needs no scores, and the others are probed faster in the order of an index.
+  const index = result === undefined ? source?.exactIndex : undefined;
+  const members = index === undefined ? source?.from(0) : new FieldWalk(index);
+  while (count < limit && members?.next() === true) {
     const { member } = members;
-    // A count needs no scores.
     let score: number | undefined = result === undefined ? 0 : orZero(members.score * weight);
     for (let at = 0; at < others.length && score !== undefined; at += 1) {
       if (at > 0 && pace.shouldYield(member.length)) yield;

@@ -60,7 +60,6 @@ const DOT_HASH_BITS = 48;
 export const FIRST_HASHED_VERSION: number = 2 ** 53 - 2 ** DOT_HASH_BITS;
 
 export interface RecordStoreDeps extends StoredCollectionsDeps {
-  readonly engine: Engine;
   readonly clock: ExpiryClock;
   readonly monotonicClock: Pick<Clock, 'monotonicMs'>;
   readonly limits: NodeLimits;

@@ -6,6 +6,7 @@
  * a write set is not counted, because it is atomic and therefore always one turn.
  */
 import { Cursor } from '@torc/collections/tree/cursor';
+import { EditQueue } from '@torc/collections/tree/edit-queue';
 import { Call } from '@torc/commands/call';
 import { YieldPacer } from '@torc/commands/slicing/yield-pacer';
 import { JsonText } from '@torc/json/text';
@@ -21,6 +22,7 @@ type Method = (this: unknown, ...args: unknown[]) => unknown;
 
 const COUNTED: readonly (readonly [prototype: object, methods: readonly string[]])[] = [
   [Cursor.prototype, ['find', 'findUnsorted', 'seekRank', 'next', 'previous']],
+  [EditQueue.prototype, ['put', 'delete']],
   [Keyspace.prototype, ['read', 'openCollection', 'write', 'update', 'remove']],
   // Each record that a walk or a listing of keys passes.
   [EngineKey.prototype, ['pointAtEncoded']],

@@ -1,7 +1,6 @@
 /** Opens a node's collections for reading, and decides whether and under which id a new one may be created. */
 import { ByteRange } from '@torc/base/byte-range';
 import { Refusal } from '@torc/base/errors';
-import type { Random } from '@torc/base/ports/random';
 import { Collection } from '@torc/collections/collection';
 import type {
   CollectionId,
@@ -9,7 +8,9 @@ import type {
   PageMemoryReleaseCounter,
 } from '@torc/collections/pages/page-store';
 import type { TreeSizeLimits } from '@torc/collections/pages/tree-size-limits';
+import type { Engine } from '@torc/storage/engine';
 import type { EngineKey } from '@torc/storage/key';
+import { derivedSecret } from '@torc/storage/key-hash';
 import type { Bucket } from '../../bucket.ts';
 import type { HybridTimestampSource } from '../../time/hybrid-timestamp-source.ts';
 import type { KeyReadResultView } from '../views.ts';
@@ -20,8 +21,7 @@ export interface StoredCollectionsDeps {
   readonly stamps: HybridTimestampSource;
   readonly buckets: readonly Bucket[];
   readonly treeSizes: TreeSizeLimits;
-  /** The source of the collections' hash seeds. */
-  readonly random: Random;
+  readonly engine: Engine;
   /** Injects a bug: all collections that a node creates at one position have the same id. */
   readonly reusesIds?: boolean;
 }
@@ -32,6 +32,8 @@ export class StoredCollections implements PageReader {
   readonly #deps: StoredCollectionsDeps;
   readonly #pages: StoredPages;
   readonly #actor: number;
+  /** With one seed, all sets have their members in the same order, so an intersection visits each leaf once. */
+  readonly #seed: readonly [number, number];
 
   constructor(deps: StoredCollectionsDeps, pages: StoredPages, actor: number) {
     this.treeSizes = deps.treeSizes;
@@ -39,6 +41,7 @@ export class StoredCollections implements PageReader {
     this.#deps = deps;
     this.#pages = pages;
     this.#actor = actor;
+    this.#seed = derivedSecret(deps.engine.parts.manifest.contents);
   }
 
   /** Opens the collection whose head has just been read into `view`. It cannot be changed without a write set. */
@@ -67,10 +70,10 @@ export class StoredCollections implements PageReader {
 
   /** Returns an identity that no collection has had. Reserving its timestamp may sync the commit log. */
   newIdentity(position: number): CollectionIdAndHashSeed {
-    const { random, reusesIds, stamps } = this.#deps;
+    const { reusesIds, stamps } = this.#deps;
     const seen = { highest: 0 };
     stamps.prepare(seen);
-    const [seed0, seed1] = [random.uint32() | 0, random.uint32() | 0];
+    const [seed0, seed1] = this.#seed;
     return { position, actor: this.#actor, stamp: reusesIds === true ? 1 : stamps.next(seen), seed0, seed1 };
   }
 }
