@@ -17,6 +17,8 @@ import { benchFailover } from './failover/failover.ts';
 import { FAILOVER_COMMAND } from './failover/options.ts';
 import { benchFeed } from './feed/feed.ts';
 import { FEED_COMMAND } from './feed/options.ts';
+import { benchFollow } from './follow/follow.ts';
+import { FOLLOW_COMMAND } from './follow/options.ts';
 import { benchImport } from './import/import.ts';
 import { IMPORT_COMMAND } from './import/options.ts';
 import { benchInterfaces } from './interfaces/interfaces.ts';
@@ -78,6 +80,7 @@ export function benchProgram(): Command {
     SEARCH_COMMAND.create(benchSearch),
     RANGES_COMMAND.create(benchRanges),
     FEED_COMMAND.create(benchFeed),
+    FOLLOW_COMMAND.create(benchFollow),
     FAILOVER_COMMAND.create(benchFailover),
     OVERLOAD_COMMAND.create(benchOverload),
     RECOVERY_COMMAND.create(benchRecovery),

@@ -89,7 +89,7 @@ export class Deployment {
   }
 
   /** Offers the load for `seconds`. With an `event`, starts it, and ends the load early when it is over. */
-  async measure(seconds: number, event?: () => Promise<void>): Promise<Measurement> {
+  async measure(seconds: number, event?: () => Promise<unknown>): Promise<Measurement> {
     const before = await this.#readCounters();
     const running = event?.();
     const outcome = await (this.#load as FixedRateLoad).run(seconds, running);

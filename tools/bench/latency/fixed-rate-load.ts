@@ -7,7 +7,7 @@ import { connect, type Socket } from 'node:net';
 import { REPLY_TIMEOUT_MS } from '../load/load-connection.ts';
 import type { Dataset } from '../load/dataset.ts';
 import { Exchange } from './exchange.ts';
-import { isSet, type Latencies, Schedule, TICK_MS } from './schedule.ts';
+import { type Latencies, Schedule, TICK_MS } from './schedule.ts';
 
 const READ = Buffer.alloc(64 * 1024);
 
@@ -16,6 +16,8 @@ export interface LoadShape {
   readonly connections: number;
   /** Requests per second. */
   readonly rate: number;
+  /** By default, half of the requests are SETs. */
+  readonly isSet?: Schedule['isSet'];
 }
 
 export interface LoadOutcome extends Latencies {
@@ -60,7 +62,7 @@ export class FixedRateLoad {
    * connection is lost.
    */
   async run(seconds: number, until?: Promise<unknown>): Promise<LoadOutcome> {
-    const schedule = new Schedule(this.#shape.rate, seconds, performance.now());
+    const schedule = new Schedule(this.#shape.rate, seconds, performance.now(), this.#shape.isSet);
     [this.#schedule, this.#errors, this.#firstError] = [schedule, 0, undefined];
     const endEarly = (): void => schedule.endEarly();
     void until?.then(endEarly, endEarly);
@@ -103,7 +105,7 @@ export class FixedRateLoad {
       const connection = this.#idle.shift() as Connection;
       const key = Math.floor(Math.random() * this.#shape.dataset.keys);
       connection.request = this.#schedule.take();
-      connection.socket.write(connection.exchange.begin(isSet(connection.request), key));
+      connection.socket.write(connection.exchange.begin(this.#schedule.isSet(connection.request), key));
     }
   }
 

@@ -26,6 +26,7 @@ export interface Latencies {
 }
 
 export class Schedule {
+  readonly isSet: (request: number) => boolean;
   readonly #intervalMs: number;
   readonly #beganMs: number;
   readonly #dueMs: Float64Array;
@@ -37,7 +38,8 @@ export class Schedule {
   #taken = 0;
   #answered = 0;
 
-  constructor(rate: number, seconds: number, beganMs: number) {
+  constructor(rate: number, seconds: number, beganMs: number, choosesSet: (request: number) => boolean = isSet) {
+    this.isSet = choosesSet;
     this.#intervalMs = 1000 / rate;
     this.#beganMs = beganMs;
     this.#total = Math.ceil(rate * seconds);
@@ -91,7 +93,7 @@ export class Schedule {
     for (let request = 0; request < this.#due; request += 1) {
       const answeredMs = this.#answeredMs[request] as number;
       const tookMs = (Number.isNaN(answeredMs) ? nowMs : answeredMs) - (this.#dueMs[request] as number);
-      (isSet(request) ? set : get).push(tookMs);
+      (this.isSet(request) ? set : get).push(tookMs);
     }
     return {
       requests: this.#due,

@@ -1,0 +1,158 @@
+/** `npm run bench -- follow`: what a continuous backup costs a store, and how long its points take to restore. */
+import { rmSync } from 'node:fs';
+import { join } from 'node:path';
+import { BackupArchive } from '@torc/cli/backup/archive';
+import { DirectoryTarget } from '@torc/cli/backup/directory-target';
+import { PointHistory } from '@torc/cli/backup/points/history';
+import { nodeArgsOf, runTorcCommand } from '../built-torc.ts';
+import { startTorc } from '../contenders/torc.ts';
+import { Deployment, type Measurement } from '../latency/deployment.ts';
+import { Dataset } from '../load/dataset.ts';
+import { describeMachine } from '../machine.ts';
+import { mainFileOf, profileFlags } from '../ring.ts';
+import { makeDataRoot, writeResult } from '../run-folder.ts';
+import { type ServerProcess, startServer } from '../server-process.ts';
+import { minMedianMaxOf } from '../statistics.ts';
+import { machineText, mebibytesText, minMedianMaxText, rateText, ratioText } from '../text.ts';
+import type { FollowOptions } from './options.ts';
+
+const VALUE_BYTES = 100;
+const CONNECTIONS = 48;
+const FIRST_BACKUP_LIMIT_SECONDS = 1800;
+
+interface Run extends FollowOptions {
+  readonly main: string;
+  readonly deployment: Deployment;
+  readonly folder: string;
+  readonly location: string;
+  report(title: string, figures: object, text: string): void;
+}
+
+export async function benchFollow(options: FollowOptions): Promise<void> {
+  const dataRoot = makeDataRoot(options.dataFolder);
+  const [machine, main, rows] = [describeMachine(dataRoot), options.torcMain ?? mainFileOf(), [] as object[]];
+  for (const name of options.servers) {
+    for (const keys of options.keys) {
+      const folder = join(dataRoot, name);
+      const dataset = new Dataset(keys, VALUE_BYTES);
+      const shape = { dataset, connections: CONNECTIONS, rate: options.rate, isSet: (): boolean => true };
+      const contender = { label: name, name, torcMain: main, peers: [] };
+      const deployment = new Deployment(contender, join(folder, 'store'), options.programs, shape);
+      const report: Run['report'] = (title, figures, text) => {
+        console.log(`${name}, ${rateText(keys)} keys, ${title}: ${text}`);
+        rows.push({ name, keys, title, ...figures });
+      };
+      const run = { ...options, main, deployment, folder, location: join(folder, 'backups'), report };
+      await measureRestore(run, await measureFollowing(run));
+      rmSync(folder, { recursive: true });
+    }
+  }
+  writeResult(options.jsonFile, { bench: 'follow', machine, options, rows });
+  process.stdout.write(machineText(machine, machine.runtime));
+}
+
+async function measureFollowing(run: Run): Promise<PointHistory> {
+  const { deployment } = run;
+  await deployment.start();
+  await deployment.fill();
+  await deployment.measure(run.warmSeconds);
+  const plain = await measureRounds(run, run.plainRounds);
+  const follower = await startFollowerUnderLoad(run);
+  const beganCpuMs = follower.cpuMs();
+  const followed = await measureRounds(run, run.rounds);
+  const followerCpuMs = follower.cpuMs() - beganCpuMs;
+  // A follower that stops writes a last point, which would be late.
+  const history = await PointHistory.read(new BackupArchive(new DirectoryTarget(run.location)));
+  await follower.stop();
+  await deployment.runTorcCommand(['backup', 'unfollow', '--yes']);
+  plain.push(...(await measureRounds(run, run.plainRounds)));
+  await deployment.end('kill');
+  reportLatency(run, plain, followed);
+  reportPoints(run, history, {
+    followerMs: (followerCpuMs * run.everySeconds) / (run.rounds * run.seconds),
+    nodesMs: ((cpuUsOf(followed) - cpuUsOf(plain)) * run.rate * run.everySeconds) / 1000,
+  });
+  return history;
+}
+
+async function measureRounds({ deployment, seconds }: Run, count: number): Promise<Measurement[]> {
+  const rounds: Measurement[] = [];
+  while (rounds.length < count) rounds.push(requireNoErrors(await deployment.measure(seconds)));
+  return rounds;
+}
+
+function requireNoErrors(measurement: Measurement): Measurement {
+  if (measurement.errors > 0) throw new Error(`${measurement.errors} writes have failed: ${measurement.firstError}`);
+  return measurement;
+}
+
+/** Resolves when the first backup is complete. */
+async function startFollowerUnderLoad(run: Run): Promise<ServerProcess> {
+  const port = run.deployment.ports[0] as number;
+  const words = ['backup', 'follow', run.location, '--every', `${1000 * run.everySeconds}ms`, '--port', `${port}`];
+  const starting = startServer({
+    file: process.execPath,
+    args: [...profileFlags(run.profileFolder), ...nodeArgsOf(run.main), ...words],
+    ready: /created the backup/,
+    port,
+    readyLimitMs: 1000 * FIRST_BACKUP_LIMIT_SECONDS,
+  });
+  const measured = await run.deployment.measure(FIRST_BACKUP_LIMIT_SECONDS, () => starting);
+  const [seconds, p99Ms] = [requireNoErrors(measured).requests / run.rate, measured.set.p99];
+  run.report('first backup', { seconds, p99Ms }, `${seconds.toFixed(1)} s, with a p99 of ${p99Ms.toFixed(1)} ms`);
+  return starting;
+}
+
+/** The CPU time of all nodes for one write. */
+function cpuUsOf(rounds: readonly Measurement[]): number {
+  const timesUs = rounds.map(({ perRequest }) => (perRequest['mainCpuUs'] ?? 0) + (perRequest['otherCpuUs'] ?? 0));
+  return minMedianMaxOf(timesUs).median;
+}
+
+function reportLatency(run: Run, plain: readonly Measurement[], followed: readonly Measurement[]): void {
+  for (const rank of ['p50', 'p99'] as const) {
+    const alone = minMedianMaxOf(plain.map(({ set }) => set[rank]));
+    const following = minMedianMaxOf(followed.map(({ set }) => set[rank]));
+    const [from, to] = [alone, following].map((times) => minMedianMaxText(times, ratioText));
+    const ratio = ratioText(following.median / alone.median);
+    run.report(`${rank} in ms`, { alone, following }, `${from} alone, ${to} followed: ${ratio} times`);
+  }
+}
+
+/** A point is oldest just before the file of its successor is complete. */
+function reportPoints(run: Run, { files, points }: PointHistory, cpu: Record<'followerMs' | 'nodesMs', number>): void {
+  const successors = points.filter(({ previousMs }) => previousMs !== 0);
+  const agesMs = successors.map(
+    ({ timeMs, previousMs }) => Math.max(...(files.get(timeMs) ?? []).map(({ modifiedMs }) => modifiedMs)) - previousMs,
+  );
+  const oldestMs = minMedianMaxOf(agesMs).max;
+  const sizeBytes = minMedianMaxOf(successors.map((point) => point.sizeBytes)).median;
+  const texts = [
+    `the newest was at most ${(oldestMs / 1000).toFixed(1)} s old`,
+    `each has ${rateText(sizeBytes)} bytes`,
+    `and takes ${Math.round(cpu.followerMs)} ms of CPU time in the follower and ${Math.round(cpu.nodesMs)} in the nodes`,
+  ];
+  run.report(`${points.length} points`, { oldestMs, sizeBytes, ...cpu }, texts.join(', '));
+}
+
+async function measureRestore(run: Run, history: PointHistory): Promise<void> {
+  const lineages = history.restorable.map((point) => history.lineageOf(point));
+  const { backup, points } = lineages.reduce((most, one) => (one.points.length > most.points.length ? one : most));
+  const sizeBytes = points.slice(1).reduce((sum, point) => sum + point.sizeBytes, 0);
+  const aloneSeconds = await timeRestore(run, ['--id', backup.id]);
+  const seconds = await timeRestore(run, ['--at', new Date(points.at(-1)?.timeMs ?? 0).toISOString()]);
+  const added = `${points.length - 1} points of ${mebibytesText(sizeBytes)}`;
+  const text = `${aloneSeconds.toFixed(1)} s for a backup, and ${seconds.toFixed(1)} s with ${added}`;
+  run.report('restore', { aloneSeconds, seconds, points: points.length - 1, sizeBytes }, text);
+}
+
+async function timeRestore({ main, folder, location }: Run, flags: readonly string[]): Promise<number> {
+  const target = join(folder, 'restored');
+  const server = await startTorc(main, target);
+  const beganMs = performance.now();
+  await runTorcCommand(main, server.port, ['backup', 'restore', location, ...flags]);
+  const seconds = (performance.now() - beganMs) / 1000;
+  await server.kill();
+  rmSync(target, { recursive: true });
+  return seconds;
+}
