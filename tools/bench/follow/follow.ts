@@ -58,7 +58,7 @@ async function measureFollowing(run: Run): Promise<PointHistory> {
   await deployment.measure(run.warmSeconds);
   const plain = await measureRounds(run, run.plainRounds);
   const follower = await startFollowerUnderLoad(run);
-  const beganCpuMs = follower.cpuMs();
+  const [beganMs, beganCpuMs] = [Date.now(), follower.cpuMs()];
   const followed = await measureRounds(run, run.rounds);
   const followerCpuMs = follower.cpuMs() - beganCpuMs;
   // A follower that stops writes a last point, which would be late.
@@ -68,10 +68,8 @@ async function measureFollowing(run: Run): Promise<PointHistory> {
   plain.push(...(await measureRounds(run, run.plainRounds)));
   await deployment.end('kill');
   reportLatency(run, plain, followed);
-  reportPoints(run, history, {
-    followerMs: (followerCpuMs * run.everySeconds) / (run.rounds * run.seconds),
-    nodesMs: ((cpuUsOf(followed) - cpuUsOf(plain)) * run.rate * run.everySeconds) / 1000,
-  });
+  const nodesCpuMs = ((cpuUsOf(followed) - cpuUsOf(plain)) * run.rate * run.rounds * run.seconds) / 1000;
+  reportPoints(run, history, { beganMs, followerCpuMs, nodesCpuMs });
   return history;
 }
 
@@ -89,7 +87,7 @@ function requireNoErrors(measurement: Measurement): Measurement {
 /** Resolves when the first backup is complete. */
 async function startFollowerUnderLoad(run: Run): Promise<ServerProcess> {
   const port = run.deployment.ports[0] as number;
-  const words = ['backup', 'follow', run.location, '--every', `${1000 * run.everySeconds}ms`, '--port', `${port}`];
+  const words = ['backup', 'follow', run.location, '--every', `${Math.round(1000 * run.everySeconds)}ms`, '--port', `${port}`];
   const starting = startServer({
     file: process.execPath,
     args: [...profileFlags(run.profileFolder), ...nodeArgsOf(run.main), ...words],
@@ -120,19 +118,25 @@ function reportLatency(run: Run, plain: readonly Measurement[], followed: readon
 }
 
 /** A point is oldest just before the file of its successor is complete. */
-function reportPoints(run: Run, { files, points }: PointHistory, cpu: Record<'followerMs' | 'nodesMs', number>): void {
-  const successors = points.filter(({ previousMs }) => previousMs !== 0);
-  const agesMs = successors.map(
+function reportPoints(
+  run: Run,
+  { files, points: all }: PointHistory,
+  rounds: Record<'beganMs' | 'followerCpuMs' | 'nodesCpuMs', number>,
+): void {
+  const points = all.filter(({ timeMs }) => timeMs >= rounds.beganMs);
+  const agesMs = points.map(
     ({ timeMs, previousMs }) => Math.max(...(files.get(timeMs) ?? []).map(({ modifiedMs }) => modifiedMs)) - previousMs,
   );
   const oldestMs = minMedianMaxOf(agesMs).max;
-  const sizeBytes = minMedianMaxOf(successors.map((point) => point.sizeBytes)).median;
+  const sizeBytes = minMedianMaxOf(points.map((point) => point.sizeBytes)).median;
+  const followerMs = Math.round(rounds.followerCpuMs / points.length);
+  const nodesMs = Math.round(rounds.nodesCpuMs / points.length);
   const texts = [
     `the newest was at most ${(oldestMs / 1000).toFixed(1)} s old`,
     `each has ${rateText(sizeBytes)} bytes`,
-    `and takes ${Math.round(cpu.followerMs)} ms of CPU time in the follower and ${Math.round(cpu.nodesMs)} in the nodes`,
+    `and takes ${followerMs} ms of CPU time in the follower and ${nodesMs} in the nodes`,
   ];
-  run.report(`${points.length} points`, { oldestMs, sizeBytes, ...cpu }, texts.join(', '));
+  run.report(`${points.length} points`, { oldestMs, sizeBytes, followerMs, nodesMs }, texts.join(', '));
 }
 
 async function measureRestore(run: Run, history: PointHistory): Promise<void> {

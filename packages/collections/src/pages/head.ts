@@ -189,7 +189,7 @@ export class CollectionHeadRecord {
     this.#setFlag(HASHED);
   }
 
-  /** Hashes a field with the collection's secret seed, so that clients cannot construct collisions. */
+  /** Hashes a field with the secret seed in the head, so that clients cannot construct collisions. */
   hash({ bytes, start, end }: ByteSpan): number {
     const { seed0, seed1 } = this.identity as CollectionIdAndHashSeed;
     return halfSipHash13(bytes, start, end, seed0, seed1);

@@ -15,8 +15,11 @@ import { clampToSafeInteger } from '../values/int64.ts';
 import { DeduplicatingReplyWriter } from './deduplicating-reply-writer.ts';
 import { lookUpSet, newSet } from './set-access.ts';
 
-/** Across slots, a walk continues past up to this many probes of missing pages, which are then fetched together. */
-const MAX_MISSED_PROBES = 65_536;
+/**
+ * Across slots, a walk continues past this many probes of missing pages, which are then fetched together. It looks
+ * further ahead for each member before the first miss, so the number of restarts is logarithmic.
+ */
+const FIRST_MISSED_PROBES = 65_536;
 const MISSES_PER_MEMBER = 8;
 
 type Sources = readonly (SetCollection | undefined)[];
@@ -63,7 +66,7 @@ function* filter(
   let left = limit;
   let misses = 0;
   // A small limit may be reached soon, so the walk then looks ahead only in proportion to its progress.
-  let maxMisses = limit;
+  let maxMisses = Math.min(limit, FIRST_MISSED_PROBES);
   for (let isAtEntry = map.cursor.seekRank(0); isAtEntry && left > 0; isAtEntry = map.cursor.next()) {
     const member = map.field();
     let passes: boolean | undefined = true;
@@ -75,13 +78,13 @@ function* filter(
     else if (passes && misses === 0) emit(member);
     if (passes === true) left -= 1;
     if (misses === 0) maxMisses += MISSES_PER_MEMBER;
-    else if (misses >= Math.min(maxMisses, MAX_MISSED_PROBES)) break;
+    else if (misses >= maxMisses) break;
     if (pace.shouldYield(member.length)) yield;
   }
   if (misses > 0) throw RECORDS_MISSING;
 }
 
-/** Returns `undefined` if a page is missing. The set stays usable, because the next lookup starts from its root. */
+/** Returns `undefined` if a page is missing. The set stays usable for further lookups. */
 function probe(set: SetCollection, member: ByteSpan, isIn: boolean): boolean | undefined {
   try {
     return set.has(member) === isIn;
