@@ -388,7 +388,7 @@ export const DETECTORS: Readonly<Record<PlantedBug, BugDetector>> = {
   'leader-answers-early': leaderRun,
   'leader-counts-before-join': leaderRun,
   'leader-apart-unnamed': leaderRun,
-  'leader-left-unnamed': leaderRunOf({ nodes: 5, replicaCount: 5 }),
+  'leader-left-unnamed': leaderRunOf({ nodes: 5, replicaCount: 3, partitions: 6, steps: 600 }),
   'leader-inventory-unpromised': leaderRunOf({ nodes: 5, replicaCount: 5 }),
   'leader-join-without-backlog': leaderRun,
   'leader-join-without-tail': leaderRun,
