@@ -55,6 +55,8 @@ async function measureFollowing(run: Run): Promise<PointHistory> {
   const { deployment } = run;
   await deployment.start();
   await deployment.fill();
+  // Compaction after the load would disturb only the first rounds.
+  await deployment.runTorcCommand(['compact']);
   await deployment.measure(run.warmSeconds);
   const plain = await measureRounds(run, run.plainRounds);
   const follower = await startFollowerUnderLoad(run);
