@@ -7,6 +7,7 @@ import { PointHistory } from '@torc/cli/backup/points/history';
 import { nodeArgsOf, runTorcCommand } from '../built-torc.ts';
 import { startTorc } from '../contenders/torc.ts';
 import { Deployment, type Measurement } from '../latency/deployment.ts';
+import { measurementText } from '../latency/report.ts';
 import { Dataset } from '../load/dataset.ts';
 import { describeMachine } from '../machine.ts';
 import { mainFileOf, profileFlags } from '../ring.ts';
@@ -55,19 +56,17 @@ async function measureFollowing(run: Run): Promise<PointHistory> {
   const { deployment } = run;
   await deployment.start();
   await deployment.fill();
-  // Compaction after the load would disturb only the first rounds.
+  // Compaction after the load would disturb only the rounds without a follower.
   await deployment.runTorcCommand(['compact']);
   await deployment.measure(run.warmSeconds);
-  const plain = await measureRounds(run, run.plainRounds);
+  const plain = await measureRounds(run, 'alone');
   const follower = await startFollowerUnderLoad(run);
   const [beganMs, beganCpuMs] = [Date.now(), follower.cpuMs()];
-  const followed = await measureRounds(run, run.rounds);
+  const followed = await measureRounds(run, 'followed');
   const followerCpuMs = follower.cpuMs() - beganCpuMs;
   // A follower that stops writes a last point, which would be late.
   const history = await PointHistory.read(new BackupArchive(new DirectoryTarget(run.location)));
   await follower.stop();
-  await deployment.runTorcCommand(['backup', 'unfollow', '--yes']);
-  plain.push(...(await measureRounds(run, run.plainRounds)));
   await deployment.end('kill');
   reportLatency(run, plain, followed);
   const nodesCpuMs = ((cpuUsOf(followed) - cpuUsOf(plain)) * run.rate * run.rounds * run.seconds) / 1000;
@@ -75,9 +74,12 @@ async function measureFollowing(run: Run): Promise<PointHistory> {
   return history;
 }
 
-async function measureRounds({ deployment, seconds }: Run, count: number): Promise<Measurement[]> {
+async function measureRounds({ deployment, rounds: count, seconds }: Run, label: string): Promise<Measurement[]> {
   const rounds: Measurement[] = [];
-  while (rounds.length < count) rounds.push(requireNoErrors(await deployment.measure(seconds)));
+  while (rounds.length < count) {
+    const round = requireNoErrors(await deployment.measure(seconds));
+    console.error(`${label}, round ${rounds.push(round)}: ${measurementText(round)}`);
+  }
   return rounds;
 }
 
@@ -89,7 +91,15 @@ function requireNoErrors(measurement: Measurement): Measurement {
 /** Resolves when the first backup is complete. */
 async function startFollowerUnderLoad(run: Run): Promise<ServerProcess> {
   const port = run.deployment.ports[0] as number;
-  const words = ['backup', 'follow', run.location, '--every', `${Math.round(1000 * run.everySeconds)}ms`, '--port', `${port}`];
+  const words = [
+    'backup',
+    'follow',
+    run.location,
+    '--every',
+    `${Math.round(1000 * run.everySeconds)}ms`,
+    '--port',
+    `${port}`,
+  ];
   const starting = startServer({
     file: process.execPath,
     args: [...profileFlags(run.profileFolder), ...nodeArgsOf(run.main), ...words],

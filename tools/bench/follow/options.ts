@@ -18,19 +18,19 @@ export const FOLLOW_COMMAND = defineCommand({
   name: 'follow',
   summary: 'the cost of a continuous backup, the age of its newest point, and the time to restore one',
   description:
-    'Sends SETs of 100 bytes to random keys at a fixed rate. Rounds without a follower come before and after those ' +
-    'with torc backup follow, because each new start of the feeds takes a full backup. The point that has the most ' +
-    'predecessors since a backup is then restored into a standalone node, and so is that backup alone. Needs Linux.',
+    'Sends SETs of 100 bytes to random keys at a fixed rate, first without and then with torc backup follow. The ' +
+    'rounds cannot alternate, because starting the feeds takes a full backup, and stopping them a compaction. The ' +
+    'point with the most predecessors since a backup is then restored into a standalone node, and so is that ' +
+    'backup alone. Needs Linux.',
   flags: {
     servers: subsetFlag('--servers <list>', 'servers', ['torc-standalone', 'torc', 'torc-sharded']),
     keys: flag('--keys <list>', 'numbers of keys', listOf(integer(1, 100_000_000)), '1000000'),
     rate: flag('--rate <n>', 'writes per second', integer(100, 50_000), '2000'),
     everySeconds: flag('--every <s>', 'interval between recovery points', decimal(0.1, 60), '5'),
     rounds: roundsFlag(5),
-    plainRounds: flag('--plain-rounds <n>', 'rounds without a follower, before and after', integer(1, 1000), '3'),
     seconds: secondsFlag(20, MAX_SECONDS),
     warmSeconds: flag('--warm <s>', 'load before the first round', decimal(1, MAX_SECONDS), '30'),
-    quick: quickFlag({ keys: [10_000], every: 0.5, rounds: 1, plainRounds: 1, seconds: 2, warm: 1 }),
+    quick: quickFlag({ keys: [10_000], every: 0.5, rounds: 1, seconds: 2, warm: 1 }),
     torcMain: TORC_FLAG,
     profileFolder: PROFILE_FLAG,
     ...outputFlags('follow'),

@@ -105,7 +105,7 @@ function actionOptions(): (readonly [Option, readonly string[]])[] {
     [
       time(
         '--at <time>',
-        'the last recovery point before this time, such as "10m ago" or 2027-01-09T14:30:05Z',
+        'the last point or backup before this time, such as "10m ago" or 2027-01-09T14:30:05Z',
       ).conflicts('id'),
       ['restore'],
     ],
