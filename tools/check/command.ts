@@ -5,7 +5,7 @@
  * tests started are killed too.
  */
 import { spawn, type ChildProcess } from 'node:child_process';
-import { writeFileSync } from 'node:fs';
+import { unwatchFile, watchFile, writeFileSync } from 'node:fs';
 import { binFolder, root } from '../root.ts';
 import { delimiter, join } from 'node:path';
 
@@ -19,6 +19,8 @@ export interface CommandResult {
 
 export interface CommandOptions {
   readonly timeoutMs: number;
+  /** The timeout starts anew whenever this file changes, so that it ends a hung command and not a slow one. */
+  readonly progressFile?: string;
   /**
    * Run at low CPU priority. Set for simulations, which use virtual time, so that they do not delay tests with real
    * timeouts.
@@ -31,6 +33,8 @@ const NICE = '7';
 
 /** Runs its arguments, and writes their CPU time to file descriptor 3. Node.js does not report that for a child. */
 const TIMING_SCRIPT = '"$@" 3>&-; code=$?; times >&3; exit $code';
+
+const PROGRESS_POLL_MS = 500;
 
 const running = new Set<ChildProcess>();
 
@@ -51,11 +55,14 @@ export function runCommand(file: string, args: readonly string[], options: Comma
       chunks.push(Buffer.from(`\nkilled: the step exceeded its timeout of ${options.timeoutMs} ms\n`));
       killGroup(child);
     }, options.timeoutMs);
+    const { progressFile } = options;
+    if (progressFile !== undefined) watchFile(progressFile, { interval: PROGRESS_POLL_MS }, () => timer.refresh());
     child.stdout?.on('data', (chunk: Buffer) => chunks.push(chunk));
     child.stderr?.on('data', (chunk: Buffer) => chunks.push(chunk));
     child.stdio[3]?.on('data', (chunk: Buffer) => (times += chunk.toString()));
     const finish = (code: number): void => {
       clearTimeout(timer);
+      if (progressFile !== undefined) unwatchFile(progressFile);
       running.delete(child);
       resolve({ code, output: Buffer.concat(chunks).toString('utf8'), cpuSeconds: sumOfTimes(times) });
     };

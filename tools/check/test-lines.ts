@@ -12,12 +12,15 @@ export interface TestReport {
   readonly failures: string;
   readonly failedFiles: readonly string[];
   readonly reportedFiles: ReadonlySet<string>;
+  /** The file and name of the test that ended last. */
+  readonly lastTest: string | undefined;
   /** A line with the time of each file, slowest first. For a single file, a line for each test. */
   readonly slowest: readonly string[];
 }
 
 export function readTestLines(text: string): TestReport {
   let tally = emptyTestCounts;
+  let lastTest: string | undefined;
   const failures: string[] = [];
   const failedFiles = new Set<string>();
   const reportedFiles = new Set<string>();
@@ -27,6 +30,7 @@ export function readTestLines(text: string): TestReport {
     if (row === '') continue;
     const line = JSON.parse(row) as TestLine;
     reportedFiles.add(line.file);
+    lastTest = `${line.file}: ${line.name}`;
     tally = addTestCounts(tally, tallyOf(line));
     if (line.kind === 'pass') {
       testsMs.set(line.name, line.ms ?? 0);
@@ -34,11 +38,18 @@ export function readTestLines(text: string): TestReport {
     }
     if (line.kind !== 'fail') continue;
     failedFiles.add(line.file);
-    failures.push(`FAIL ${line.file}: ${line.name}\n${indent(line.error)}`);
+    failures.push(`FAIL ${lastTest}\n${indent(line.error)}`);
   }
   const slowest = [...(filesMs.size > 1 ? filesMs : testsMs)].sort(([, a], [, b]) => b - a);
   const times = slowest.map(([name, ms]) => `${(ms / 1000).toFixed(1).padStart(7)} s  ${name}`);
-  return { tally, failures: failures.join('\n'), failedFiles: [...failedFiles], reportedFiles, slowest: times };
+  return {
+    tally,
+    failures: failures.join('\n'),
+    failedFiles: [...failedFiles],
+    reportedFiles,
+    lastTest,
+    slowest: times,
+  };
 }
 
 function tallyOf(line: TestLine): TestCounts {

@@ -23,7 +23,7 @@ export async function runTests(group: TestGroup): Promise<StepResult> {
     const lines = join(folder, 'lines');
     const [flags, mode] = group.yields ? [SIMULATION_FLAGS, 'virtual-time'] : [[], 'real-time'];
     const args = ['--conditions=torc-src', ...flags, 'tools/check/one-process.ts', mode, lines, ...group.files];
-    const done = await runCommand(join(binFolder, 'node'), args, group);
+    const done = await runCommand(join(binFolder, 'node'), args, { ...group, progressFile: lines });
     const report = readTestLines(await readFile(lines, 'utf8').catch(() => ''));
     return { ...verdictOf(report, done, group.files), cpuSeconds: done.cpuSeconds, slowest: report.slowest };
   } finally {
@@ -50,7 +50,10 @@ function verdictOf(report: TestReport, done: CommandResult, files: readonly stri
       failedFiles: isAttributable ? [...report.failedFiles, ...unfinished] : undefined,
     };
   }
-  if (done.code !== 0) return failed(`no test failed, but the runner exited with code ${done.code}:`);
+  if (done.code !== 0) {
+    const place = report.lastTest === undefined ? 'before any test had ended' : `after ${report.lastTest}`;
+    return failed(`no test failed, but the runner exited with code ${done.code} ${place}`);
+  }
   if (tally.passed + tally.skipped.length === 0) return failed('no test ran');
   return { ok: true, output, tally };
 }
