@@ -114,6 +114,26 @@ test('with siblings, a feed names the delete of a missing key, and a late hint s
   assert.deepEqual(await ask('GET j', 'GET k', 'DBSIZE'), ['old', 'old', 2]);
 });
 
+for (const unsharded of [[], [0]]) {
+  const layout = unsharded.length === 0 ? 'sharded' : 'unsharded';
+  test(`with siblings, DBSIZE counts a key whose newest version is a delete: ${layout}`, async () => {
+    const buckets = DEFAULT_BUCKETS.slice(0, 1).map((bucket) => ({ ...bucket, conflict: 'siblings' as const }));
+    const ring = await SimRing.start({ buckets, unsharded });
+    const ask = ring.pipeline('n1');
+    await ask('SET k first', 'SET gone first', 'SET other first');
+    const cut = ring.cutOff('n3');
+    await ring.world.pass(3000);
+    assert.deepEqual(await ring.pipeline('n3')('SET k hinted'), ['OK']);
+    await ring.world.pass(100);
+    assert.deepEqual(await ask('DEL k', 'DEL gone'), [1, 1]);
+    cut.heal();
+    await ring.world.pass(5000);
+    for (const id of ['n1', 'n2', 'n3']) assert.deepEqual(await ring.pipeline(id)('GET k', 'DBSIZE'), ['hinted', 2]);
+    assert.deepEqual((await ask('MULTI', 'SET new 1', 'DBSIZE', 'EXEC')).at(-1), ['OK', 3]);
+    assert.deepEqual((await ask('MULTI', 'DEL k', 'DBSIZE', 'EXEC')).at(-1), [1, 2]);
+  });
+}
+
 test('a forwarded write that became a hint does not run after a later DEL', async () => {
   const ring = await new TransactionRing(1, [], [], { levels: SLOPPY_LEVELS }).start();
   const { x } = ring.keys;

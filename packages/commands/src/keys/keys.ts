@@ -130,6 +130,7 @@ const dbsize: CommandTableRow = {
   comesAfterAll: true,
   async onRing(call, ring, ringHost) {
     const { db } = call;
+    if (call.node.keepsSiblings(db)) return runEagerly(countByScan(call));
     const isWanted = keyFilterForSlotsLedByThisNode(ringHost, db);
     const reply = isWanted?.(0) === false ? undefined : await runAtDatabaseLeader(call, ringHost, db, 'DBSIZE');
     if (reply !== undefined) return (into) => into.raw(reply);
@@ -143,7 +144,7 @@ function* countKeys(call: Call): TimeSlicedSteps {
   call.reply.integer(yield* keyListerForCurrentTransaction(call).countExactly());
 }
 
-/** Needed until the keys of a large flush have been freed. */
+/** Needed where the stored counts are only estimates. See `TransactionKeyLister.countExactly`. */
 function* countByScan(call: Call): EagerSteps<ReplyRenderer> {
   let count = 0;
   const add = (): boolean => {

@@ -34,18 +34,26 @@ export interface ListKeysOptions extends Omit<KeyWalkOptions, 'to'> {
   readonly onExpired?: ((key: EngineKey) => void) | undefined;
 }
 
+interface ListingNode {
+  readonly engine: Engine;
+  wallMs(): number;
+  keepsSiblings(db: number): boolean;
+}
+
 export class TransactionKeyLister {
   readonly #engine: Engine;
   readonly #keyspace: Keyspace;
   readonly #db: number;
   readonly #wallMs: number;
+  readonly #keepsSiblings: boolean;
   readonly #view = new KeyReadResultView();
 
-  constructor(node: { readonly engine: Engine; wallMs(): number }, keyspace: Keyspace, db: number) {
+  constructor(node: ListingNode, keyspace: Keyspace, db: number) {
     this.#engine = node.engine;
     this.#keyspace = keyspace;
     this.#db = db;
     this.#wallMs = node.wallMs();
+    this.#keepsSiblings = node.keepsSiblings(db);
   }
 
   /** Like `Engine.keyCount`, this counts an expired key until it is deleted. */
@@ -54,9 +62,12 @@ export class TransactionKeyLister {
     return Math.max(0, this.#engine.keyCount(this.#db) + (this.#keyspace.keyChanges?.countOf(this.#db) ?? 0));
   }
 
-  /** Like `count`, but lists the keys if the engine has only an estimate. */
+  /**
+   * Like `count`, but lists the keys if the engine has only an estimate: after a large flush, and with siblings, where
+   * it omits a key whose live versions all rank below a tombstone.
+   */
   *countExactly(): Steps<number> {
-    if (this.#engine.flushMarks.isKeyCountExact(this.#db)) return yield* this.count();
+    if (!this.#keepsSiblings && this.#engine.flushMarks.isKeyCountExact(this.#db)) return yield* this.count();
     let count = 0;
     yield* this.list({ from: 0, maxKeys: Infinity }, () => {
       count += 1;
