@@ -20,10 +20,13 @@ import type { FollowOptions } from './options.ts';
 const VALUE_BYTES = 100;
 const CONNECTIONS = 48;
 const FIRST_BACKUP_LIMIT_SECONDS = 1800;
+const POINTS_TIMED = 6;
 
 interface Run extends FollowOptions {
   readonly main: string;
+  /** The store that is followed, and an equal one that is not. */
   readonly deployment: Deployment;
+  readonly control: Deployment;
   readonly folder: string;
   readonly location: string;
   report(title: string, figures: object, text: string): void;
@@ -39,11 +42,12 @@ export async function benchFollow(options: FollowOptions): Promise<void> {
       const shape = { dataset, connections: CONNECTIONS, rate: options.rate, isSet: (): boolean => true };
       const contender = { label: name, name, torcMain: main, peers: [] };
       const deployment = new Deployment(contender, join(folder, 'store'), options.programs, shape);
+      const control = new Deployment(contender, join(folder, 'control'), options.programs, shape);
       const report: Run['report'] = (title, figures, text) => {
         console.log(`${name}, ${rateText(keys)} keys, ${title}: ${text}`);
         rows.push({ name, keys, title, ...figures });
       };
-      const run = { ...options, main, deployment, folder, location: join(folder, 'backups'), report };
+      const run = { ...options, main, deployment, control, folder, location: join(folder, 'backups'), report };
       await measureRestore(run, await measureFollowing(run));
       rmSync(folder, { recursive: true });
     }
@@ -53,32 +57,56 @@ export async function benchFollow(options: FollowOptions): Promise<void> {
 }
 
 async function measureFollowing(run: Run): Promise<PointHistory> {
-  const { deployment } = run;
-  await deployment.start();
-  await deployment.fill();
-  // Compaction after the load would disturb only the rounds without a follower.
-  await deployment.runTorcCommand(['compact']);
-  await deployment.measure(run.warmSeconds);
-  const plain = await measureRounds(run, 'alone');
+  const { deployment, control } = run;
+  await prepare(control, run);
+  control.suspend();
+  await prepare(deployment, run);
   const follower = await startFollowerUnderLoad(run);
+  const { plain, followed } = await measureInTurns(run, follower);
+  reportLatency(run, plain, followed);
+  await control.end('kill');
+
+  // A suspended follower writes no points, so their ages need a stretch without turns.
+  await deployment.measure(run.everySeconds);
   const [beganMs, beganCpuMs] = [Date.now(), follower.cpuMs()];
-  const followed = await measureRounds(run, 'followed');
+  requireNoErrors(await deployment.measure(Math.max(run.seconds, POINTS_TIMED * run.everySeconds)));
   const followerCpuMs = follower.cpuMs() - beganCpuMs;
   // A follower that stops writes a last point, which would be late.
   const history = await PointHistory.read(new BackupArchive(new DirectoryTarget(run.location)));
   await follower.stop();
   await deployment.end('kill');
-  reportLatency(run, plain, followed);
-  const nodesCpuMs = ((cpuUsOf(followed) - cpuUsOf(plain)) * run.rate * run.rounds * run.seconds) / 1000;
-  reportPoints(run, history, { beganMs, followerCpuMs, nodesCpuMs });
+  const addedCpuUs = followed.map((round, at) => cpuUsOf(round) - cpuUsOf(plain[at] as Measurement));
+  const nodesMs = Math.round((minMedianMaxOf(addedCpuUs).median * run.rate * run.everySeconds) / 1000);
+  reportPoints(run, history, { beganMs, followerCpuMs, nodesMs });
   return history;
 }
 
-async function measureRounds({ deployment, rounds: count, seconds }: Run, label: string): Promise<Measurement[]> {
-  const rounds: Measurement[] = [];
-  while (rounds.length < count) {
-    const round = requireNoErrors(await deployment.measure(seconds));
-    console.error(`${label}, round ${rounds.push(round)}: ${measurementText(round)}`);
+async function prepare(deployment: Deployment, { warmSeconds }: Run): Promise<void> {
+  await deployment.start();
+  await deployment.fill();
+  // Otherwise the compaction after the load would disturb the first rounds.
+  await deployment.runTorcCommand(['compact']);
+  await deployment.measure(warmSeconds);
+}
+
+/** Begins and ends with the control suspended. */
+async function measureInTurns(run: Run, follower: ServerProcess): Promise<Record<'plain' | 'followed', Measurement[]>> {
+  const { deployment, control } = run;
+  const rounds = { plain: [] as Measurement[], followed: [] as Measurement[] };
+  const measure = async (store: Deployment, name: keyof typeof rounds): Promise<void> => {
+    await store.measure(run.leadInSeconds);
+    const round = requireNoErrors(await store.measure(run.seconds));
+    console.error(`${name}, round ${rounds[name].push(round)}: ${measurementText(round)}`);
+  };
+  while (rounds.plain.length < run.rounds) {
+    await measure(deployment, 'followed');
+    follower.signal('SIGSTOP');
+    deployment.suspend();
+    control.resume();
+    await measure(control, 'plain');
+    control.suspend();
+    deployment.resume();
+    follower.signal('SIGCONT');
   }
   return rounds;
 }
@@ -114,9 +142,8 @@ async function startFollowerUnderLoad(run: Run): Promise<ServerProcess> {
 }
 
 /** The CPU time of all nodes for one write. */
-function cpuUsOf(rounds: readonly Measurement[]): number {
-  const timesUs = rounds.map(({ perRequest }) => (perRequest['mainCpuUs'] ?? 0) + (perRequest['otherCpuUs'] ?? 0));
-  return minMedianMaxOf(timesUs).median;
+function cpuUsOf({ perRequest }: Measurement): number {
+  return (perRequest['mainCpuUs'] ?? 0) + (perRequest['otherCpuUs'] ?? 0);
 }
 
 function reportLatency(run: Run, plain: readonly Measurement[], followed: readonly Measurement[]): void {
@@ -133,16 +160,15 @@ function reportLatency(run: Run, plain: readonly Measurement[], followed: readon
 function reportPoints(
   run: Run,
   { files, points: all }: PointHistory,
-  rounds: Record<'beganMs' | 'followerCpuMs' | 'nodesCpuMs', number>,
+  { beganMs, followerCpuMs, nodesMs }: Record<'beganMs' | 'followerCpuMs' | 'nodesMs', number>,
 ): void {
-  const points = all.filter(({ timeMs }) => timeMs >= rounds.beganMs);
+  const points = all.filter(({ timeMs }) => timeMs >= beganMs);
   const agesMs = points.map(
     ({ timeMs, previousMs }) => Math.max(...(files.get(timeMs) ?? []).map(({ modifiedMs }) => modifiedMs)) - previousMs,
   );
   const oldestMs = minMedianMaxOf(agesMs).max;
   const sizeBytes = minMedianMaxOf(points.map((point) => point.sizeBytes)).median;
-  const followerMs = Math.round(rounds.followerCpuMs / points.length);
-  const nodesMs = Math.round(rounds.nodesCpuMs / points.length);
+  const followerMs = Math.round(followerCpuMs / points.length);
   const texts = [
     `the newest was at most ${(oldestMs / 1000).toFixed(1)} s old`,
     `each has ${rateText(sizeBytes)} bytes`,

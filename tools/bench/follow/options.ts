@@ -18,10 +18,9 @@ export const FOLLOW_COMMAND = defineCommand({
   name: 'follow',
   summary: 'the cost of a continuous backup, the age of its newest point, and the time to restore one',
   description:
-    'Sends SETs of 100 bytes to random keys at a fixed rate, first without and then with torc backup follow. The ' +
-    'rounds cannot alternate, because starting the feeds takes a full backup, and stopping them a compaction. The ' +
-    'point with the most predecessors since a backup is then restored into a standalone node, and so is that ' +
-    'backup alone. Needs Linux.',
+    'Sends SETs of 100 bytes to random keys at a fixed rate, in turns to a store with torc backup follow and ' +
+    'to one without. The other store is suspended meanwhile. The point with the most predecessors since a backup ' +
+    'is then restored into a standalone node, and so is that backup alone. Needs Linux.',
   flags: {
     servers: subsetFlag('--servers <list>', 'servers', ['torc-standalone', 'torc', 'torc-sharded']),
     keys: flag('--keys <list>', 'numbers of keys', listOf(integer(1, 100_000_000)), '1000000'),
@@ -30,7 +29,8 @@ export const FOLLOW_COMMAND = defineCommand({
     rounds: roundsFlag(5),
     seconds: secondsFlag(20, MAX_SECONDS),
     warmSeconds: flag('--warm <s>', 'load before the first round', decimal(1, MAX_SECONDS), '30'),
-    quick: quickFlag({ keys: [10_000], every: 0.5, rounds: 1, seconds: 2, warm: 1 }),
+    leadInSeconds: flag('--lead-in <s>', 'unmeasured load after a suspension', decimal(0.1, MAX_SECONDS), '3'),
+    quick: quickFlag({ keys: [10_000], every: 0.5, rounds: 1, seconds: 2, warm: 1, leadIn: 1 }),
     torcMain: TORC_FLAG,
     profileFolder: PROFILE_FLAG,
     ...outputFlags('follow'),

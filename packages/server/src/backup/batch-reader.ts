@@ -67,6 +67,8 @@ const SLICE_BYTES: number = 120 * 1024;
 
 /** A key that is looked up by itself counts as this many records. */
 const LOOKUP_COST_RECORDS = 4;
+/** Lookups take far longer than their bytes suggest. These fill about half a millisecond. */
+const SLICE_LOOKUPS = 64;
 
 type Batches = AsyncGenerator<BackupEntryBatch, void, void>;
 
@@ -82,6 +84,7 @@ export class BatchReader {
   #batch: BackupEntryBatch;
   #recordCount = 0;
   #pauseAtBytes = SLICE_BYTES;
+  #sliceLookups = 0;
 
   /**
    * Values count as expired by the time of the snapshot, as far as another member's clock confirms it. A later time
@@ -149,7 +152,7 @@ export class BatchReader {
         mark(REPLACED_MARK_KIND);
         if (!this.#addUnlessPaged(walk, keepsSiblings)) yield* this.#addPaged(walk);
       }
-      if (this.#countRecord(LOOKUP_COST_RECORDS)) yield* this.#pause();
+      if (this.#countLookups(1)) yield* this.#pause();
     }
     this.#slices.end();
     this.#batch.isLast = true;
@@ -180,7 +183,7 @@ export class BatchReader {
           type === PAGED_STRING ? expandStringPage(head, page.number, page.content) : [page.number, page.content];
         this.#add({ kind: COLLECTION_PAGE_VALUE_TYPE, number, key: NO_BYTES, value }, owner, 0);
       }
-      if (this.#countRecord(page === undefined ? 1 : 2 * LOOKUP_COST_RECORDS)) yield* this.#pause();
+      if (page === undefined ? this.#countRecord() : this.#countLookups(2)) yield* this.#pause();
     }
     if (type !== PAGED_STRING) return this.#add({ ...last, value: head }, owner, 0);
     const length = new Uint8Array(4);
@@ -270,6 +273,12 @@ export class BatchReader {
     return this.#workBytes >= this.#pauseAtBytes;
   }
 
+  /** Like `#countRecord`. */
+  #countLookups(count: number): boolean {
+    this.#sliceLookups += count;
+    return this.#countRecord(count * LOOKUP_COST_RECORDS) || this.#sliceLookups >= SLICE_LOOKUPS;
+  }
+
   async *#pause(): Batches {
     this.#slices.end();
     if (this.#workBytes + SLICE_BYTES > BACKUP_BATCH_BYTES) {
@@ -279,6 +288,7 @@ export class BatchReader {
     }
     await this.#slices.next();
     this.#pauseAtBytes = this.#workBytes + SLICE_BYTES;
+    this.#sliceLookups = 0;
   }
 }
 
