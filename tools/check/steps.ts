@@ -207,7 +207,7 @@ async function execute(traits: StepTraits, file: string, args: readonly string[]
   return { ok: true, output, cpuSeconds, tally: { ...emptyTestCounts, skipped: [`${traits.name} (${skipped})`] } };
 }
 
-/** The timeouts only end a hung step. That of a step with tests counts from the end of its last test. */
+/** The timeouts only end a hung step. In a step with tests, they restart whenever a test ends. */
 function commandOptionsOf({ kind, tier }: StepTraits): CommandOptions {
   const yields = kind === 'background';
   return { yields, timeoutMs: (tier === 'nightly' ? 300 : yields ? 30 : 20) * MINUTE_MS };

@@ -33,7 +33,8 @@ export async function runTests(group: TestGroup): Promise<StepResult> {
 
 function verdictOf(report: TestReport, done: CommandResult, files: readonly string[]): StepResult {
   const { tally } = report;
-  const output = `${report.failures}${done.output}`;
+  const end = done.code !== 0 && report.lastTest !== undefined ? `the last test that ended: ${report.lastTest}\n` : '';
+  const output = `${report.failures}${done.output}${end}`;
   const failed = (why: string): StepResult => ({
     ok: false,
     output: `${why}\n${output}`,
@@ -50,10 +51,7 @@ function verdictOf(report: TestReport, done: CommandResult, files: readonly stri
       failedFiles: isAttributable ? [...report.failedFiles, ...unfinished] : undefined,
     };
   }
-  if (done.code !== 0) {
-    const place = report.lastTest === undefined ? 'before any test had ended' : `after ${report.lastTest}`;
-    return failed(`no test failed, but the runner exited with code ${done.code} ${place}`);
-  }
+  if (done.code !== 0) return failed(`no test failed, but the runner exited with code ${done.code}:`);
   if (tally.passed + tally.skipped.length === 0) return failed('no test ran');
   return { ok: true, output, tally };
 }

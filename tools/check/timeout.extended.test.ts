@@ -18,5 +18,5 @@ test('a step outlasts its timeout while tests end, and is killed when one hangs'
   writeFileSync(file, SLOW_THEN_HUNG);
   const { ok, output } = await runTests({ files: [file], timeoutMs: 8000, yields: false });
   assert.equal(ok, false);
-  assert.match(output, /after \S+: slow 6\n+killed: the step exceeded its timeout/);
+  assert.match(output, /killed: the step exceeded its timeout.*\nthe last test that ended: \S+: slow 6\n/);
 });

@@ -20,12 +20,12 @@ import type { FollowOptions } from './options.ts';
 const VALUE_BYTES = 100;
 const CONNECTIONS = 48;
 const FIRST_BACKUP_LIMIT_SECONDS = 1800;
-const POINTS_TIMED = 6;
+const MIN_TIMED_POINTS = 6;
 
 interface Run extends FollowOptions {
   readonly main: string;
-  /** The store that is followed, and an equal one that is not. */
   readonly deployment: Deployment;
+  /** An equal store that is not followed. */
   readonly control: Deployment;
   readonly folder: string;
   readonly location: string;
@@ -67,9 +67,9 @@ async function measureFollowing(run: Run): Promise<PointHistory> {
   await control.end('kill');
 
   // A suspended follower writes no points, so their ages need a stretch without turns.
-  await deployment.measure(run.everySeconds);
+  await deployment.measure(run.leadInSeconds + run.everySeconds);
   const [beganMs, beganCpuMs] = [Date.now(), follower.cpuMs()];
-  requireNoErrors(await deployment.measure(Math.max(run.seconds, POINTS_TIMED * run.everySeconds)));
+  requireNoErrors(await deployment.measure(Math.max(run.seconds, MIN_TIMED_POINTS * run.everySeconds)));
   const followerCpuMs = follower.cpuMs() - beganCpuMs;
   // A follower that stops writes a last point, which would be late.
   const history = await PointHistory.read(new BackupArchive(new DirectoryTarget(run.location)));

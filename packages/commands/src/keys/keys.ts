@@ -125,7 +125,7 @@ const dbsize: CommandTableRow = {
   categories: ['keyspace'],
   tips: ['request_policy:all_shards', 'response_policy:agg_sum'],
   since: '1.0.0',
-  summary: 'Counts the keys in the database, including expired ones that are not deleted yet.',
+  summary: 'Counts the keys in the database, which may include expired ones that are not deleted yet.',
   ...defineWholeDatabaseHandlers(countKeys),
   comesAfterAll: true,
   async onRing(call, ring, ringHost) {

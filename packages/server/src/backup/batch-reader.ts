@@ -60,14 +60,16 @@ import { SnapshotLookups, valueAt } from './snapshot-lookups.ts';
 /** Each record that is visited counts as this many bytes besides its entry. */
 const RECORD_COST_BYTES = 64;
 /**
- * The reader yields to the event loop after this much work. A batch ends after the fourth slice, which leaves room for
+ * The reader yields to the event loop after this much work. A batch has at most four such slices, which leaves room for
  * the entries by which the slices overshoot.
  */
 const SLICE_BYTES: number = 120 * 1024;
 
 /** A key that is looked up by itself counts as this many records. */
 const LOOKUP_COST_RECORDS = 4;
-/** Lookups take far longer than their bytes suggest. These fill about half a millisecond. */
+/**
+ * A slice also ends after this many lookups, about half a millisecond. They take far longer than their bytes suggest.
+ */
 const SLICE_LOOKUPS = 64;
 
 type Batches = AsyncGenerator<BackupEntryBatch, void, void>;
@@ -273,7 +275,7 @@ export class BatchReader {
     return this.#workBytes >= this.#pauseAtBytes;
   }
 
-  /** Like `#countRecord`. */
+  /** Returns whether a pause is due, by the slice's bytes or by its lookups. */
   #countLookups(count: number): boolean {
     this.#sliceLookups += count;
     return this.#countRecord(count * LOOKUP_COST_RECORDS) || this.#sliceLookups >= SLICE_LOOKUPS;
