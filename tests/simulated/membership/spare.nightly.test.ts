@@ -73,6 +73,8 @@ describe('a spare member', () => {
       members,
       partitionBits: 2,
       spareAfterMs: WAIT_MS,
+      // A real ring is founded with these formats, and allows moves only once it has seen every member.
+      formats: 'oldest',
       absent: ['a4'],
     });
     await cluster.world.pass(20_000);
