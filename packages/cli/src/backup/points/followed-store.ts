@@ -23,7 +23,9 @@ import { compareKeys, type PlacedKey, placeOfKey } from './key-cursor.ts';
 import { type EntryChunks, mergeChanges, readerOf } from './merge.ts';
 import type { PointHeader } from './point-file.ts';
 
-const PAGE_KEYS = 10_000;
+/** A node builds a page's reply in one turn, so small pages delay its clients less. Large ones catch up faster. */
+const PAGE_KEYS = { small: 1000, large: 10_000 };
+const SMALL_PAGES = 16;
 const DATABASES_AT_ONCE = 4;
 /** These limits are published in `docs/reference/limits.md`. Beyond them, all keys are compared. */
 const MAX_NAMES = { count: 500_000, bytes: 64 * 1024 * 1024, pages: 1000 };
@@ -109,7 +111,8 @@ export class FollowedStore {
       const [db, seen] = [Number(name), new Set<string>()];
       let cursor = first;
       while (reason === undefined) {
-        const reply = await this.#link.ask(['TORC.FEED', 'READ', cursor, 'COUNT', String(PAGE_KEYS)], db);
+        const maxKeys = pageCount < SMALL_PAGES ? PAGE_KEYS.small : PAGE_KEYS.large;
+        const reply = await this.#link.ask(['TORC.FEED', 'READ', cursor, 'COUNT', String(maxKeys)], db);
         const [next, isCurrent, changes] = reply as [Uint8Array, number, [unknown, Uint8Array | null][]];
         cursor = latin1Text(next);
         for (const [, key] of changes) {
