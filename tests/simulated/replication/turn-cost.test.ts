@@ -1,17 +1,20 @@
 /** Tests that the cost of a write and of a timer tick, in executed code blocks, does not depend on the cluster size. */
 import assert from 'node:assert/strict';
-import { once } from 'node:events';
+import { execFileSync } from 'node:child_process';
+import { join } from 'node:path';
 import { test } from 'node:test';
-import { Worker } from 'node:worker_threads';
 import type { TurnCost } from './turn-cost.ts';
 
-test('the CPU work per write and per timer tick does not grow with 5x the peers and 16x the partitions', async () => {
-  const workerData = [
+/** Optimized code does not count all calls, and the moment at which it is ready depends on the machine's load. */
+const FLAGS = ['--conditions=torc-src', '--no-maglev', '--no-turbofan'];
+
+test('the CPU work per write and per timer tick does not grow with 5x the peers and 16x the partitions', () => {
+  const sizes = [
     { nodes: 4, partitions: 16 },
     { nodes: 16, partitions: 256 },
   ];
-  const worker = new Worker(new URL('turn-cost.ts', import.meta.url), { workerData });
-  const [[small, large]] = (await once(worker, 'message')) as [[TurnCost, TurnCost]];
+  const args = [...FLAGS, join(import.meta.dirname, 'turn-cost.ts'), JSON.stringify(sizes)];
+  const [small, large] = JSON.parse(execFileSync(process.execPath, args, { encoding: 'utf8' })) as [TurnCost, TurnCost];
   for (const kind of ['writes', 'ticks'] as const) {
     assert.ok(small[kind] > 1000, `${kind} are counted`);
     assert.ok(large[kind] < 1.02 * small[kind], `${kind}: ${large[kind]} blocks, against ${small[kind]}`);

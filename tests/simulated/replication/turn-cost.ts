@@ -1,10 +1,10 @@
 /**
- * Counts the blocks of the protocol's code that writes and ticks execute, by V8's precise coverage. It runs as a
- * worker, because coverage applies to a whole isolate, and only to code that is compiled after it has started.
+ * Counts the blocks of the protocol's code that writes and ticks execute, by V8's precise coverage. It runs in its
+ * own process, because coverage applies to a whole isolate, and only to code that is compiled after it has started.
+ * It takes the sizes as a JSON argument, and prints the costs as JSON.
  */
 import assert from 'node:assert/strict';
 import { Session } from 'node:inspector/promises';
-import { parentPort, workerData } from 'node:worker_threads';
 import { NO_OP_PROBE } from '@torc/base/ports/probe';
 import type { OutgoingMessage } from '@torc/cluster/replication/outbox';
 import type { ReplicationNode } from '@torc/sim/replication/replication-node';
@@ -113,5 +113,5 @@ async function costOf(size: RingSize): Promise<TurnCost> {
 }
 
 const costs: TurnCost[] = [];
-for (const size of workerData as RingSize[]) costs.push(await costOf(size));
-parentPort?.postMessage(costs);
+for (const size of JSON.parse(process.argv[2] as string) as RingSize[]) costs.push(await costOf(size));
+process.stdout.write(JSON.stringify(costs));
