@@ -66,7 +66,7 @@ async function measureFollowing(run: Run): Promise<PointHistory> {
   reportLatency(run, plain, followed);
   await control.end('kill');
 
-  // A suspended follower writes no points, so their ages need a stretch without turns.
+  // A suspension delays the follower's points, so their ages are measured afterwards, without interruption.
   await deployment.measure(run.leadInSeconds + run.everySeconds);
   const [beganMs, beganCpuMs] = [Date.now(), follower.cpuMs()];
   requireNoErrors(await deployment.measure(Math.max(run.seconds, MIN_TIMED_POINTS * run.everySeconds)));
@@ -89,7 +89,7 @@ async function prepare(deployment: Deployment, { warmSeconds }: Run): Promise<vo
   await deployment.measure(warmSeconds);
 }
 
-/** Begins and ends with the control suspended. */
+/** Measures the two stores alternately. `control` is suspended before the call, and again after it. */
 async function measureInTurns(run: Run, follower: ServerProcess): Promise<Record<'plain' | 'followed', Measurement[]>> {
   const { deployment, control } = run;
   const rounds = { plain: [] as Measurement[], followed: [] as Measurement[] };

@@ -144,7 +144,7 @@ function* countKeys(call: Call): TimeSlicedSteps {
   call.reply.integer(yield* keyListerForCurrentTransaction(call).countExactly());
 }
 
-/** Needed where the stored counts are only estimates. See `TransactionKeyLister.countExactly`. */
+/** Counts by listing the keys. The stored counts are inexact after a large flush, and in a database with siblings. */
 function* countByScan(call: Call): EagerSteps<ReplyRenderer> {
   let count = 0;
   const add = (): boolean => {

@@ -63,8 +63,8 @@ export class TransactionKeyLister {
   }
 
   /**
-   * Like `count`, but lists the keys if the engine has only an estimate: after a large flush, and with siblings, where
-   * it omits a key whose live versions all rank below a tombstone.
+   * Like `count`, but lists the keys if the stored count is inexact. That is so after a large flush, and in a database
+   * with siblings, where the count misses a live key whose newest version is a delete.
    */
   *countExactly(): Steps<number> {
     if (!this.#keepsSiblings && this.#engine.flushMarks.isKeyCountExact(this.#db)) return yield* this.count();

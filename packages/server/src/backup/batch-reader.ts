@@ -67,9 +67,7 @@ const SLICE_BYTES: number = 120 * 1024;
 
 /** A key that is looked up by itself counts as this many records. */
 const LOOKUP_COST_RECORDS = 4;
-/**
- * A slice also ends after this many lookups, about half a millisecond. They take far longer than their bytes suggest.
- */
+/** The reader also pauses after this many lookups, because looking up a key is much slower than scanning past it. */
 const SLICE_LOOKUPS = 64;
 
 type Batches = AsyncGenerator<BackupEntryBatch, void, void>;
@@ -275,7 +273,7 @@ export class BatchReader {
     return this.#workBytes >= this.#pauseAtBytes;
   }
 
-  /** Returns whether a pause is due, by the slice's bytes or by its lookups. */
+  /** Returns true if the reader must pause, because the current slice has reached its limit of bytes or lookups. */
   #countLookups(count: number): boolean {
     this.#sliceLookups += count;
     return this.#countRecord(count * LOOKUP_COST_RECORDS) || this.#sliceLookups >= SLICE_LOOKUPS;

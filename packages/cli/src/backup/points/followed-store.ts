@@ -23,7 +23,10 @@ import { compareKeys, type PlacedKey, placeOfKey } from './key-cursor.ts';
 import { type EntryChunks, mergeChanges, readerOf } from './merge.ts';
 import type { PointHeader } from './point-file.ts';
 
-/** A node builds a page's reply in one turn, so small pages delay its clients less. Large ones catch up faster. */
+/**
+ * The number of keys in one read of a feed. The first `SMALL_PAGES` reads are small, because the node serves no client
+ * while it builds a reply. Later reads are large, to catch up with a long backlog.
+ */
 const PAGE_KEYS = { small: 1000, large: 10_000 };
 const SMALL_PAGES = 16;
 const DATABASES_AT_ONCE = 4;
